@@ -25,7 +25,7 @@ from p2p_labeldp.experiment.configured_data import forgetting_tables, own_table
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import peer_plan, saved_rows, suggested_run
-from p2p_labeldp.measuring.output import printed_tables, result_files
+from p2p_labeldp.measuring.output import notes, result_files
 from p2p_labeldp.measuring.result import MeasureResult
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.series.data_names import data_name
@@ -153,7 +153,7 @@ def measure(
         finally:  # also after Ctrl-C
             if out is not None and (finished := measuring.finished(question, sizes=sizes, kept=kept)):
                 result_files.write(finished, Path(out), question)
-    if text := printed_tables.unconverged(rows):
+    if text := notes.unconverged(rows):
         convergence.report(text)
     by_size = {row.cluster_size: row for row in rows}
     ordered = tuple(by_size[size] for size in sizes)

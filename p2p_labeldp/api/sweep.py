@@ -1,11 +1,11 @@
-"""``sweep``: a series of simulations in Python."""
+"""The function ``sweep``, and the steps that it shares with the command."""
 
 from __future__ import annotations
 
 import reprlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.arguments import own_errors, warn
@@ -14,10 +14,10 @@ from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.config import grid
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import configured_data
-from p2p_labeldp.sweeping.computing import varied_tables
-from p2p_labeldp.sweeping.computing.plan import Plan, plan_of
-from p2p_labeldp.sweeping.computing.runs import run_all
-from p2p_labeldp.sweeping.output import printed_answer as sweep_answer
+from p2p_labeldp.series.records import as_result
+from p2p_labeldp.sweeping.computing import runs, saved_runs, varied_tables
+from p2p_labeldp.sweeping.computing.plan import SweepPlan, plan_of
+from p2p_labeldp.sweeping.output import captions, result_files, settings_file
 from p2p_labeldp.sweeping.result import Sweep
 
 
@@ -74,14 +74,14 @@ def sweep(
     for prefix, config in varied_tables.each(plan.grid).items():
         array_warnings.warn_of_table(plan.table_for(config), names=False, prefix=prefix)
     done = _run(plan, None if out is None else Path(out), jobs=jobs, dask=dask)
-    if failures := sweep_answer.failures(done.rows):
+    if failures := captions.failures(done):
         warn(failures)
     return done
 
 
-def _run(plan: Plan, out: Path | None, *, jobs: int, dask: str | None) -> Sweep:
+def _run(plan: SweepPlan, out: Path | None, *, jobs: int, dask: str | None) -> Sweep:
     try:
-        finished = run_all(plan, out, jobs=jobs, dask=dask)
+        finished = run_and_save(plan, out, jobs=jobs, dask=dask)
         if finished.write_error is not None:
             raise finished.write_error
     except OSError as exc:
@@ -89,3 +89,41 @@ def _run(plan: Plan, out: Path | None, *, jobs: int, dask: str | None) -> Sweep:
             exc.add_note("The finished runs are saved, so the same call continues.")
         raise
     return finished.result
+
+
+class SavedSweep(NamedTuple):
+    """The ``result`` of a sweep, the main files that were ``written``, and the error if they could not be."""
+
+    result: Sweep
+    written: Sequence[Path] = ()
+    write_error: OSError | None = None
+
+
+def run_and_save(
+    plan: SweepPlan,
+    out: Path | None,
+    *,
+    jobs: int,
+    dask: str | None,
+    command: str = "",
+    on_run: Callable[[int, int], None] | None = None,
+) -> SavedSweep:
+    """Runs the sweep, and saves it in ``out`` together with the ``command`` that was typed, if any.
+
+    ``on_run`` gets the number of new runs so far, and of all that were missing.
+    """
+    jobs, dask = runs.usable_workers(plan.engine, jobs, dask)
+    digests = {point: plan.digest_of(point) for point in plan.grid.points()}  # it can fail, so no file is made yet
+    description = settings_file.description(plan, command)
+    with saved_runs.opened(out, has_own_rows=plan.grid.first.has_own_rows) as saved:
+        if out is not None:
+            result_files.write_first_settings(out, description)
+        record, other_runs = runs.run_all(plan, digests, saved, jobs=jobs, dask=dask, on_run=on_run)
+        done = as_result(Sweep, record)
+        if out is None:
+            return SavedSweep(done)
+        try:
+            written = result_files.write(done, out, description, other_runs=other_runs)
+        except OSError as exc:
+            return SavedSweep(done, write_error=exc)
+        return SavedSweep(done, written)

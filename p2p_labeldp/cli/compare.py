@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 from contextlib import ExitStack
-from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
@@ -16,23 +15,20 @@ from p2p_labeldp.cli.output import answers, next_commands, progress, run_command
 from p2p_labeldp.cli.usage.compare import CompareOptions
 from p2p_labeldp.comparing import curves_result
 from p2p_labeldp.comparing.computing.trials import check_epsilons
-from p2p_labeldp.comparing.output import printed_curves as curves_table
-from p2p_labeldp.comparing.output import printed_tables as comparison_table
+from p2p_labeldp.comparing.output import printed_answer, printed_curves, result_files, verdict
+from p2p_labeldp.comparing.output.result_files import FIGURE, TABLE
+from p2p_labeldp.comparing.row import name_of
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.epsilon_list import with_epsilon
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.experiment import cluster_remarks, default_count, division, fitted_clusters
 from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results import run_directory
-from p2p_labeldp.results.spreadsheet_text import as_csv
 from p2p_labeldp.user_io.wording import counted
 
 _USUAL_EPSILONS = (0.25, 0.5, 1, 2, 4, 8)
-TABLE = "compare.csv"
-FIGURE = "compare.png"
 
 
 def main(options: CompareOptions) -> None:
@@ -50,7 +46,7 @@ def main(options: CompareOptions) -> None:
         has_figure = False
         if isinstance(result, comparing.Curves):
             with progress.long_step("drawing the figure", say=not options.quiet):
-                has_figure = directory is not None and _save_curves(result, directory)
+                has_figure = directory is not None and result_files.write(result, directory)
     if not options.quiet:
         _say_if_clusters_are_larger(source, options.data_dir)
     if isinstance(result, comparing.Curves):
@@ -116,26 +112,8 @@ def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | Non
         layout.say(f"note: {remark}")
 
 
-def _save_curves(curves: comparing.Curves, directory: run_directory.RunDirectory) -> bool:
-    """Writes the table and the figure, each completely or not at all. Returns whether the figure could be drawn."""
-    directory.write_files({TABLE: table_of(curves)})
-    figures = []
-    with plots.warning_of_failure(f"but {TABLE} has its numbers"):
-        figures = plots.save(curves.figure(), directory.path / FIGURE, without="pdf")
-    return bool(figures)
-
-
-def table_of(curves: comparing.Curves) -> str:
-    """Returns a line of CSV for each point. The file may be passed on alone, so it says what its scores rest on."""
-    first = curves.comparisons[0]
-    source = "true labels, not private"
-    about = {"data": curves.data, "trials": first.trials, "scores_from": source, "auc_trials": first.auc_trials}
-    return as_csv([asdict(point) | about for point in curves.points])
-
-
 def _show_curves(options: CompareOptions, curves: comparing.Curves, *, has_figure: bool) -> None:
     """Prints the curves, and where their files are, or how to get them."""
-    record = curves_result.plain(curves)
     if options.out is None:
         files = layout.TextSection("Next", ["Add --out DIR to save the figure, and all means with their intervals."])
     elif has_figure:
@@ -144,31 +122,31 @@ def _show_curves(options: CompareOptions, curves: comparing.Curves, *, has_figur
     else:
         files = layout.TextSection("Saved", [f"{Path(options.out, TABLE)} has the numbers."])
     if not options.as_json:
-        layout.show([*curves_table.sections(record, verbose=options.verbose), files])
+        layout.show([*printed_curves.sections(curves, verbose=options.verbose), files])
         return
     if options.out is not None and not options.quiet:
         layout.show([files], sys.stderr)
-    answers.answer(record, as_json=True)
+    answers.answer(curves_result.plain(curves), as_json=True)
 
 
 def _show_answer(options: CompareOptions, config: Config, comparison: comparing.Comparison) -> None:
-    record = comparing.plain(comparison)
-    sections = comparison_table.compared(record, title=options.source.title, verbose=options.verbose)
-    layout.show([*sections, _what_to_do_next(options, config, record)])
+    sections = printed_answer.sections(comparison, title=options.source.title, verbose=options.verbose)
+    layout.show([*sections, _what_to_do_next(options, config, comparison)])
 
 
-def _what_to_do_next(options: CompareOptions, config: Config, record: comparison_table.Record) -> layout.TextSection:
+def _what_to_do_next(options: CompareOptions, config: Config, comparison: comparing.Comparison) -> layout.TextSection:
     """Suggests training the best mechanism, unless its model is hardly better than a constant."""
-    best = comparison_table.recommended(record)
-    if not comparison_table.hardly_beats_constant(record, best["key"]):
-        limit = "" if best["deployable"] else ", though real peers cannot run it"
-        purpose = f"train {comparison_table.name_of(best)}, the best private mechanism that `run` has{limit}"
-        words = _training_words(options, config, mechanism=best["key"], method=best["method"])
+    best = verdict.recommended(comparison)
+    if not verdict.hardly_beats_constant(comparison, best.key):
+        limit = "" if best.deployable else ", though real peers cannot run it"
+        purpose = f"train {name_of(best)}, the best private mechanism that `run` has{limit}"
+        assert best.method is not None  # every mechanism of `run` trains on released labels
+        words = _training_words(options, config, mechanism=best.key, method=best.method)
         return next_commands.section([next_commands.NextCommand(purpose, words)])
-    if comparison_table.hardly_beats_constant(record, no_privacy.KIND.key):
+    if verdict.hardly_beats_constant(comparison, no_privacy.KIND.key):
         advice = "Even the model without privacy is of little use, so try other features, more rows or another --model."
     else:
-        epsilon = record["epsilon"]
+        epsilon = comparison.epsilon
         larger = ",".join(f"{one:g}" for one in (epsilon, *(usual for usual in _USUAL_EPSILONS if usual > epsilon)))
         advice = f"To find an epsilon that is large enough, compare with --epsilons {larger} instead."
     on_columns = "".join(f" {sentence}." for sentence in table_notes.advice_on_columns(config))

@@ -22,8 +22,7 @@ from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import effort, peer_plan, saved_rows, suggested_run
-from p2p_labeldp.measuring.output import captions, printed_tables, result_files, size_choice
-from p2p_labeldp.measuring.output import printed_answer as short_answer
+from p2p_labeldp.measuring.output import captions, printed_answer, printed_tables, result_files, size_choice
 from p2p_labeldp.measuring.row import Row, plain
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.rounding import places_up
@@ -140,7 +139,7 @@ def _measure_sizes(
 
     def on_row(row: Row) -> None:
         done.add(row.cluster_size)
-        step.announce(short_answer.one_line(row, resamples=settings.resamples), verbose=True)
+        step.announce(printed_tables.one_line(row, resamples=settings.resamples), verbose=True)
         show()
 
     again = f", {', '.join(map(str, saved_sizes))} measured already" if saved_sizes else ""
@@ -170,7 +169,7 @@ def _saved(options: MeasureOptions, *, has_figure: bool) -> str:
         return f"{directory / 'measure.csv'} has the numbers."
     if options.as_json:
         return f"{directory / 'measure.png'} has the figure, and measure.csv its numbers."
-    overview = directory / f"{result_files.OVERVIEW}.png"
+    overview = directory / f"{saved_rows.OVERVIEW}.png"
     if not options.verbose:
         return f"{overview}, and more in measure.png and measure.csv."
     return f"{overview} is a simple figure. measure.png, .svg and .pdf show all, and measure.csv has the numbers."
@@ -202,9 +201,9 @@ def _results(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[
         trials = _trials_text([row.trials for row in rows])
         names = source.title if source.own or source.title == data else f"{source.title} on {data}"
         about = f"{names}, {runs}, {trials}, confidence {options.confidence:g}, seed {options.seed}"
-        tables = printed_tables.sections(rows, resamples=settings.resamples, verbose=True)
-        return short_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
-    return short_answer.sections(rows, resamples=settings.resamples, data=data, more="--verbose has more.")
+        tables = printed_answer.in_full(rows, resamples=settings.resamples, verbose=True)
+        return printed_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
+    return printed_answer.sections(rows, resamples=settings.resamples, data=data, more="--verbose has more.")
 
 
 def _ending(
@@ -216,7 +215,7 @@ def _ending(
         return [saved]
     if options.verbose or sizes <= _MOST_SIZES_WITH_FULL_ENDING:
         return [saved, next_commands.section(following)]
-    file = Path(options.out, f"{result_files.OVERVIEW}.png" if has_figure else result_files.TABLE)
+    file = Path(options.out, f"{saved_rows.OVERVIEW}.png" if has_figure else saved_rows.TABLE)
     command = following[-1]
     return [layout.TextSection("Next", [f"See {file}, or {command.purpose}:", layout.Commands([command.line])])]
 

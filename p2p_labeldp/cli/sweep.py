@@ -3,15 +3,16 @@
 import time
 from pathlib import Path
 
+from p2p_labeldp.api.sweep import SavedSweep, run_and_save
 from p2p_labeldp.cli.output import answers, progress, table_notes
 from p2p_labeldp.cli.usage.sweep import SweepOptions
 from p2p_labeldp.config.saved_sweeps import SAVED
 from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.errors import LabelDPError, TransportError
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.sweeping.computing import runs, varied_tables
-from p2p_labeldp.sweeping.computing.plan import Plan, plan_of
-from p2p_labeldp.sweeping.output import printed_answer as sweep_answer
+from p2p_labeldp.sweeping.computing import varied_tables
+from p2p_labeldp.sweeping.computing.plan import SweepPlan, plan_of
+from p2p_labeldp.sweeping.output import captions, printed_answer
 from p2p_labeldp.sweeping.result import plain
 from p2p_labeldp.user_io.wording import duration
 
@@ -26,13 +27,12 @@ def main(options: SweepOptions) -> None:
         with progress.long_step("checking the settings", say=not options.quiet):
             plan = plan_of(options.points, options.engine, code=options.mechanism or "", directory=options.data_dir)
         finished = _run(options, plan, out)
-    record = plain(finished.result)
-    means = sweep_answer.sections(record, verbose=options.verbose)
-    answers.answer(record, *means, *_about_files(options, finished), as_json=options.as_json)
+    means = printed_answer.sections(finished.result, verbose=options.verbose)
+    answers.answer(plain(finished.result), *means, *_about_files(options, finished), as_json=options.as_json)
     if finished.write_error is not None:
         layout.say(_CONTINUES)
         raise finished.write_error
-    if failures := sweep_answer.failures(finished.result.rows):
+    if failures := captions.failures(finished.result):
         raise LabelDPError(failures)
 
 
@@ -44,7 +44,7 @@ def _read_tables(options: SweepOptions) -> None:
                 table_notes.read_aloud(config, say=not options.quiet, brief=not options.verbose, prefix=prefix)
 
 
-def _about_files(options: SweepOptions, finished: runs.Finished) -> list[layout.TextSection]:
+def _about_files(options: SweepOptions, finished: SavedSweep) -> list[layout.TextSection]:
     if options.out is None:
         return [layout.TextSection("Next", ["Add --out DIR to save the runs, and the figure with its intervals."])]
     if not finished.written:
@@ -55,7 +55,7 @@ def _about_files(options: SweepOptions, finished: runs.Finished) -> list[layout.
     return [layout.TextSection("Saved", [saved])]
 
 
-def _run(options: SweepOptions, plan: Plan, out: Path | None) -> runs.Finished:
+def _run(options: SweepOptions, plan: SweepPlan, out: Path | None) -> SavedSweep:
     command = quoted(["p2p-labeldp", *options.command_words]) if options.command_words else ""
     began = time.monotonic()
     with progress.long_step(f"starting on the {plan.engine} engine", say=not options.quiet) as step:
@@ -66,7 +66,7 @@ def _run(options: SweepOptions, plan: Plan, out: Path | None) -> runs.Finished:
             step.update(f"{done:,} of {missing:,} new runs done, {rest}", done / missing)
 
         try:
-            return runs.run_all(plan, out, jobs=options.jobs, dask=options.dask, command=command, on_run=on_run)
+            return run_and_save(plan, out, jobs=options.jobs, dask=options.dask, command=command, on_run=on_run)
         except (KeyboardInterrupt, TransportError, OSError):
             if out is not None:
                 layout.say(_CONTINUES)

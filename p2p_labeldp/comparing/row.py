@@ -1,21 +1,23 @@
-"""Results of a comparison, one row for each mechanism."""
+"""The figures of one mechanism. Their fields are the columns of ``--json`` and ``frame()``.
 
-from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Any
+``Compared`` is a row of a comparison at one epsilon. ``CurvePoint`` is a row of a comparison at several, and of
+``compare.csv``.
+"""
 
-from p2p_labeldp.comparing.computing.difference import PairedDifference
-from p2p_labeldp.comparing.output import printed_tables as comparison_table
-from p2p_labeldp.learning import convergence
-from p2p_labeldp.reports.html.text_sections import html_of
-from p2p_labeldp.series.confidence_interval import CONFIDENCE
+from dataclasses import dataclass
+
+from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.user_io.added_fields import fills_added_fields
-from p2p_labeldp.user_io.tabular import Tabular
 
-READS = (
-    "this comparison reads the true labels of all rows many times, so run it only on data that you may see; its"
-    " accuracies are not private, and neither is a choice that you base on them"
-)
-"""Warnings that belong to every comparison."""
+CONSTANT = "majority"
+"""The key of the model that knows nothing."""
+BEST_FLIPPING = "uniform_rr_best_fit"
+"""The key of flipping alone with its best fit."""
+BEST_FIT = ", best fit"
+"""The end of its name, if it has got the strong fits."""
+CLAIMED = " (claimed)"
+"""The end of the name of a user's mechanism."""
+_NAMES = {kinds.RESAMPLING: "resampling", uniform_rr.KIND.key: "flipping alone"}  # the JSON has the paper's names
 
 
 @fills_added_fields
@@ -70,72 +72,51 @@ class Compared:
     deployable: bool = False
 
 
-@fills_added_fields
-@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
-class Comparison(Tabular):
-    """Result of ``compare``: all mechanisms on the same data at the same epsilon. ``frame()`` has a row for each.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CurvePoint:
+    """The mean scores of one mechanism at one epsilon, with their 95 % intervals, and what that epsilon means.
 
     Args:
-        rows: Result of each mechanism: resampling first, the baselines without privacy last.
-        epsilon: Target epsilon of each mechanism.
-        trained_on: Number of training rows in a trial.
-        held_out: Number of held-out rows in a trial.
-        classes: Names of the classes.
-        cluster_sizes: Smallest and largest cluster size of all trials.
-        trials: Number of trials.
-        seed: Seed of the first trial; None for randomness of the operating system.
-        model: Name of the model that is trained on released labels.
-        left_out: Mechanisms that cannot run on these data, each with the reason.
-        against_flipping: How much better resampling did than the best fit of randomized response, with an interval.
-        auc_trials: Number of trials behind each AUC, whose held-out rows had both classes; None without an AUC.
+        epsilon: The target.
+        key: As in ``Compared``. Flipping alone has two points: ``uniform_rr`` has the fit of its row, and
+            ``uniform_rr_best_fit`` has, for each score, the fit with the highest mean. The figure shows the second.
+        name: Name to display.
+        accuracy: Mean accuracy on held-out rows over the trials.
+        accuracy_low: Lower end of its confidence interval.
+        accuracy_high: Upper end.
+        auc: Mean AUC; None unless there are two classes.
+        auc_low: Lower end of its confidence interval.
+        auc_high: Upper end.
+        against: Adversary that ``epsilon`` holds against.
+        delta: Delta at which it holds, in the worst cluster of the worst trial.
+        local_epsilon: Epsilon against all other parties together; infinite if one sees the true labels.
+        trusted: Party that sees the true labels.
+        left_out: The reason, if the mechanism cannot run at this epsilon. The scores and the guarantee are None then.
 
     Example:
         >>> from p2p_labeldp import compare
-        >>> comparison = compare(data="iris", epsilon=1.0, trials=2, seed=0)
-        >>> comparison.trained_on, comparison.held_out
-        (120, 30)
+        >>> point = compare(data="iris", epsilons=[0.5, 2], trials=2, seed=0).points[0]
+        >>> point.epsilon, point.key, point.against
+        (0.5, 'resampling', 'the learner alone')
     """
 
-    rows: tuple[Compared, ...]
     epsilon: float
-    trained_on: int
-    held_out: int
-    classes: tuple[str, ...]
-    cluster_sizes: tuple[int, int]
-    trials: int
-    seed: int | None
-    model: str
-    left_out: tuple[str, ...] = ()
-    against_flipping: PairedDifference | None = None
-    auc_trials: int | None = None
-
-    @property
-    def unconverged(self) -> str:
-        """A warning that names the mechanisms whose fits did not all converge; empty if there are none."""
-        names = [row.name for row in self.rows if not row.converged]
-        return convergence.in_some_trials("; ".join(names)) if names else ""
-
-    if not TYPE_CHECKING:  # a type checker would otherwise accept every attribute
-
-        def __getattr__(self, name: str) -> Any:
-            if name in ("plot", "figure"):
-                raise AttributeError(f"one epsilon gives no curves; call `compare(..., epsilons=[0.5, 1, 2]).{name}()`")
-            return object.__getattribute__(self, name)
-
-    def _rows(self) -> list[dict[str, Any]]:
-        return [asdict(row) for row in self.rows]
-
-    def _repr_html_(self) -> str:
-        return html_of(comparison_table.compared(plain(self), title="these data"))
-
-    def __repr__(self) -> str:
-        lines = [comparison_table.verdict(plain(self))]
-        if deployable := [comparison_table.name_of(row) for row in self._rows() if row["deployable"]]:
-            lines.append(f"can be deployed: {', '.join(deployable)}")
-        lines.append(f"{len(self.rows)} mechanisms at epsilon {self.epsilon:g}, {self.trials} trials; see frame()")
-        return "\n".join(lines)
+    key: str
+    name: str
+    accuracy: float | None = None
+    accuracy_low: float | None = None
+    accuracy_high: float | None = None
+    auc: float | None = None
+    auc_low: float | None = None
+    auc_high: float | None = None
+    against: str | None = None
+    delta: float | None = None
+    local_epsilon: float | None = None
+    trusted: str | None = None
+    left_out: str | None = None
 
 
-def plain(found: Comparison) -> dict[str, Any]:
-    """Returns the comparison as a dictionary for JSON output. Infinities are still floats."""
-    return {"warning": READS, "confidence": CONFIDENCE, **asdict(found), "unconverged": found.unconverged}
+def name_of(mechanism: Compared | kinds.Kind) -> str:
+    """Returns the name by which tables and figures call a mechanism."""
+    name = _NAMES.get(mechanism.key) or mechanism.name
+    return name + CLAIMED if mechanism.key == kinds.OWN else name

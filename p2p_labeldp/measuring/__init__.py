@@ -1,9 +1,10 @@
 """``measure``: the guarantee, the measured epsilon and the accuracy for each cluster size.
 
 - ``row``: the figures of one cluster size, which are the columns of ``measure.csv``, ``--json`` and ``frame()``
-- ``result``: what the function returns
+- ``record``: all rows, with what else the output needs
 - ``computing/``: audits the rounds of each size, and trains its models
 - ``output/``: the printed tables, the figures and the files
+- ``result``: what the function returns, which is the record with methods that show it
 
 The function is in ``api/measure.py``, and the command in ``cli/measure.py``.
 """

@@ -1,4 +1,7 @@
-"""The results for one cluster size. In JSON, infinity is the string ``"inf"``."""
+"""The figures of one cluster size. Their fields are the columns of ``measure.csv``, ``--json`` and ``frame()``.
+
+In JSON, infinity is the string ``"inf"``.
+"""
 
 import json
 from typing import Any
@@ -164,6 +167,11 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """AUC of each run that has one, for paired comparisons of sizes; null in rows of versions before 0.12.0."""
     colluder_epsilon: float | None = None
     """Epsilon against the learner with one colluding member, at the same ``delta`` as ``epsilon``."""
+
+
+def has_too_few_rows(row: Row) -> bool:
+    """Returns whether the data have fewer rows than one cluster of this size, so that there is no model."""
+    return (row.no_accuracy or "").endswith(TOO_FEW_ROWS)
 
 
 def columns(row: Row) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Words for a measured epsilon, shared by ``measure`` and ``audit``. Each function takes the keys of their JSON."""
+"""Words for a measured epsilon, shared by ``measure`` and ``audit``. A ``record`` has the keys of an audit's JSON."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -17,9 +17,13 @@ POOL = "epsilon is that of this pool; a roster's guarantee covers all pools that
 
 
 def interval(record: Mapping[str, Any]) -> str:
-    """Returns the confidence interval, rounded outwards."""
-    low, high = record["epsilon_measured_low"], record["epsilon_measured_high"]
-    return "none" if low is None else f"{places_down(low)} to {places_up(high)}"
+    """Returns the confidence interval of the estimate."""
+    return between(record["epsilon_measured_low"], record["epsilon_measured_high"])
+
+
+def between(low: float | None, high: float | None) -> str:
+    """Returns the ends of an interval, rounded outwards."""
+    return "none" if low is None or high is None else f"{places_down(low)} to {places_up(high)}"
 
 
 def percent(confidence: float) -> str:
@@ -56,13 +60,25 @@ def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
 
 
 def contradiction(record: Mapping[str, Any]) -> str | None:
+    """Returns the ``refutation`` of an audit, if it has one."""
+    return refutation(
+        record["epsilon"],
+        lower_bound=record["epsilon_lower"],
+        interval_low=record["epsilon_measured_low"],
+        confidence=record["confidence"],
+        attack=record["attack"],
+    )
+
+
+def refutation(
+    stated: float | None, *, lower_bound: float, interval_low: float | None, confidence: float, attack: str | None
+) -> str | None:
     """Returns a sentence if the whole interval, or the lower bound, is above the stated epsilon."""
-    lower = max(record["epsilon_measured_low"] or 0.0, record["epsilon_lower"])
-    stated = record["epsilon"]
+    lower = max(interval_low or 0.0, lower_bound)
     if stated is None or lower <= stated:
         return None
-    attack = f". Attack: {record['attack']}" if record["attack"] else ""
-    return (
+    finding = (
         f"the stated epsilon {places_up(stated)} does not hold: epsilon is at least {places_down(lower)},"
-        f" with {percent(record['confidence'])} confidence{attack}"
+        f" with {percent(confidence)} confidence"
     )
+    return f"{finding}. Attack: {attack}" if attack else finding

@@ -2,5 +2,6 @@
 
 - ``confidence_interval``: the interval of a mean score over trials that share rows
 - ``row_file``: the file from which an interrupted series continues
+- ``records``: makes the result that a user gets from the record that was computed
 - ``data_names``: what tables and figures call the data
 """

@@ -1,4 +1,4 @@
-"""The columns of ``runs.csv``. One table gives its header and its rows, and docs/reference/files.md explains them."""
+"""The figures of one run, which are the columns of ``runs.csv``. docs/reference/files.md explains them."""
 
 from collections.abc import Callable, Mapping
 from statistics import fmean
@@ -55,8 +55,8 @@ COLUMNS: dict[str, Callable[[Run], Any] | None] = {
 }
 """The columns after the varied settings, each with the function that reads its cell from a finished run.
 
-``row`` fills those without a function, because a run that could not start has them too. A new column comes last, since
-programs may count columns.
+``of_run`` fills those without a function, because a run that could not start has them too. A new column comes last,
+since programs may count columns.
 """
 
 
@@ -70,7 +70,7 @@ def are_complete(figures: Mapping[str, Any]) -> bool:
     return all(name in figures for name, read in COLUMNS.items() if read is not None)
 
 
-def row(settings: Mapping[str, Any], figures: Mapping[str, Any], *, seed: int, error: str | None) -> dict[str, Any]:
+def of_run(settings: Mapping[str, Any], figures: Mapping[str, Any], *, seed: int, error: str | None) -> dict[str, Any]:
     """Returns the row of a run at the point with these ``settings``."""
     cells = {**figures, "seed": seed, "error": error, "private": False}  # the file may be passed on alone
     return {**settings, **{name: cells.get(name) for name in COLUMNS}}

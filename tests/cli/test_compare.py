@@ -1,8 +1,7 @@
 """``compare`` prints a table that says which party each mechanism trusts, and that accuracies depend on true labels."""
 
 import json
-import math
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import numpy as np
 import pytest
@@ -13,8 +12,8 @@ from support.inputs.table_mistakes import NAMED, write_all
 from p2p_labeldp import comparing, config
 from p2p_labeldp.cli import main
 from p2p_labeldp.comparing import READS
-from p2p_labeldp.comparing.output import printed_tables as comparison_table
-from p2p_labeldp.comparing.output.printed_tables import name_of
+from p2p_labeldp.comparing.output import verdict
+from p2p_labeldp.comparing.row import name_of
 
 
 @pytest.fixture
@@ -59,7 +58,7 @@ def test_json_has_the_same_numbers(people, capsys):
     assert (record["trials"], record["seed"], record["epsilon"]) == (2, 5, 1.0)
     table = [line.strip() for line in out.splitlines()]
     for row in record["rows"]:
-        name = "best constant" if row["key"] == "majority" else name_of(row)
+        name = "best constant" if row["key"] == "majority" else name_of(comparing.Compared(**row))
         numbers, *trust = [line for line in table if line.startswith(f"{name}  ")]
         assert f"{row['accuracy']:.3f}" in numbers
         assert f"{row['low']:.3f} to {row['high']:.3f}" in numbers
@@ -102,11 +101,12 @@ def test_the_last_command_trains_what_was_scored(capsys, tmp_path, monkeypatch, 
     np.savetxt("t.csv", table, delimiter=",", header="a,b,c,d,species", comments="", fmt="%g")
     chosen = {}
 
-    def recommend(record):
-        chosen.update(next(row for row in record["rows"] if row["key"] == key))
-        return chosen
+    def recommend(comparison):
+        row = next(row for row in comparison.rows if row.key == key)
+        chosen.update(asdict(row))
+        return row
 
-    monkeypatch.setattr(comparison_table, "recommended", recommend)
+    monkeypatch.setattr(verdict, "recommended", recommend)
     options = ["--leave-out", "b", "--epsilon", "2", "--set", "mechanism.floor=0.1", "--seed", "4", "--trials", "2"]
     _, out, _ = asked(capsys, "t.csv", "--label", "species", *options)
     (words,) = next_commands(out)
@@ -116,25 +116,6 @@ def test_the_last_command_trains_what_was_scored(capsys, tmp_path, monkeypatch, 
     result = json.loads(out)
     assert (result["learner"]["method"], result["accuracy"]["private"]) == (chosen["method"], chosen["accuracies"][0])
     assert "has no effect" not in err
-
-
-@pytest.mark.parametrize(
-    ("constant", "beginning"),
-    [(0.6, "Highest accuracy"), (0.69, "Even the best private model hardly beats"), (0.7, "No private model beats")],
-)
-def test_the_verdict_begins_by_saying_that_no_private_model_clearly_beats_a_constant(constant, beginning):
-    guarantee = {"epsilon": 1.0, "local_epsilon": 3.0, "against": "the learner"}
-    rows = [
-        {"key": "resampling", "accuracy": 0.7, **guarantee},
-        {"key": "majority", "accuracy": constant, "epsilon": math.inf},
-    ]
-    assert comparison_table.verdict({"rows": rows}).startswith(beginning)
-
-
-def test_the_recommendation_is_the_best_proved_mechanism_of_run():
-    scores = {"none": 0.99, "dp_sgd": 0.9, "own": 0.9, "masked_counts": 0.8, "resampling": 0.7}
-    rows = [{"key": key, "accuracy": one, "epsilon": math.inf if key == "none" else 1.0} for key, one in scores.items()]
-    assert comparison_table.recommended({"rows": rows})["key"] == "masked_counts"
 
 
 @pytest.mark.slow

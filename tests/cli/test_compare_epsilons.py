@@ -67,7 +67,7 @@ def test_without_out_nothing_is_saved_and_the_answer_says_how_to_get_the_figure(
 
 @pytest.mark.slow
 def test_a_figure_that_cannot_be_drawn_costs_neither_the_numbers_nor_the_answer(capsys, monkeypatch):
-    monkeypatch.setattr(comparing.Curves, "figure", None)
+    monkeypatch.setattr("p2p_labeldp.comparing.output.figures.figure", None)
     out, err = said(capsys, f"{QUICK} --epsilons 1 --out curves --json")
     assert json.loads(out)["epsilons"] == [1]
     assert "the figure could not be drawn" in err

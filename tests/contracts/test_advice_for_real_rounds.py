@@ -4,7 +4,7 @@ import pytest
 from support.commands.printed_output import words_of
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.comparing.output import printed_tables as comparison_table
+from p2p_labeldp.comparing.output import verdict
 from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS
 
 pytestmark = [pytest.mark.medium, pytest.mark.usefixtures("coarse_accountant", "without_figure_files")]
@@ -51,10 +51,10 @@ def test_a_plan_for_exactly_half_of_the_members_names_the_majority(said):
 @pytest.mark.slow
 @pytest.mark.parametrize(("key", "is_limited"), [("masked_feature_sums", True), ("masked_counts", False)])
 def test_a_recommended_mechanism_says_if_real_peers_cannot_run_it(said, monkeypatch, key, is_limited):
-    def recommended(record):
-        return next(row for row in record["rows"] if row["key"] == key)
+    def recommended(comparison):
+        return next(row for row in comparison.rows if row.key == key)
 
-    monkeypatch.setattr(comparison_table, "recommended", recommended)
+    monkeypatch.setattr(verdict, "recommended", recommended)
     assert ("real peers cannot run it" in said("compare iris --trials 2")) == is_limited
 
 

@@ -18,7 +18,7 @@ from support.settings.stopped_calls import outcome_of
 
 from p2p_labeldp import comparing, load
 from p2p_labeldp.cli import app
-from p2p_labeldp.comparing.output import printed_tables as comparison_table
+from p2p_labeldp.comparing.output import verdict
 from p2p_labeldp.config.origins import default_of
 
 pytestmark = [
@@ -223,9 +223,9 @@ def one_comparison():
 def test_after_a_comparison(settings, best, one_comparison):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(comparing, "compare", lambda *_, **__: one_comparison)
-        patch.setattr(comparison_table, "hardly_beats_constant", lambda *_: False)
+        patch.setattr(verdict, "hardly_beats_constant", lambda *_: False)
         patch.setattr(
-            comparison_table, "recommended", lambda record: next(row for row in record["rows"] if row["key"] == best)
+            verdict, "recommended", lambda comparison: next(row for row in comparison.rows if row.key == best)
         )
         (words,) = suggested_by(f"compare {settings}")
     of_resampling = ["exchange.adversary", "mechanism.tolerated_loss"] * (best != "resampling")

@@ -16,8 +16,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted
-from p2p_labeldp.measuring.output import figures
-from p2p_labeldp.measuring.output import printed_answer as short_answer
+from p2p_labeldp.measuring.output import figures, printed_answer
 from p2p_labeldp.reports.terminal import layout
 
 NO_MODELS = {"sizes": [8], "settings": {"data.peers": 6}, "steps": 0}
@@ -120,7 +119,7 @@ def row():
 
 
 def verdict_on(*rows):
-    return words_of(layout.as_text([short_answer.verdict(rows)])).removeprefix("Verdict ")
+    return words_of(layout.as_text([printed_answer.verdict(rows)])).removeprefix("Verdict ")
 
 
 def with_interval(row, low, high):

@@ -15,7 +15,6 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.reports import plots
 from p2p_labeldp.sweeping.computing import plan
 from p2p_labeldp.sweeping.computing.one_run import run_one
-from p2p_labeldp.sweeping.result import Sweep
 
 SMALL = {"data.peers": 16, "clusters.size": 8}
 TABLE = "t.csv --label ill"
@@ -44,7 +43,7 @@ def started(monkeypatch):
         "p2p_labeldp.sweeping.computing.one_run.run_one",
         lambda planned, task: tasks.append((*task[0], task[2])) or run_one(planned, task),
     )
-    monkeypatch.setattr(Sweep, "figure", lambda done: None)
+    monkeypatch.setattr("p2p_labeldp.sweeping.output.figures.figure", lambda done: None)
     monkeypatch.setattr(plots, "save", lambda *arguments, **named: None)
     return tasks
 

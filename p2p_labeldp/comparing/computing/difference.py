@@ -5,51 +5,14 @@ overlap although one mechanism wins every trial. The interval is therefore calcu
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from statistics import fmean
 
+from p2p_labeldp.comparing.record import PairedDifference
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.series.confidence_interval import CONFIDENCE, half_width
 
 _EQUAL = 1e-12  # differences that are closer than this differ only by rounding
 _NO_WINNER = "Neither resampling nor flipping alone is shown to be better"
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PairedDifference:
-    """The score of resampling minus that of randomized response (``uniform_rr``), on the same held-out rows.
-
-    With logistic regression, and unless the method ``plain`` or ``means`` is demanded, randomized response also gets
-    fits that know the flip probability. Its best fit counts, so the difference can be smaller than that of the two
-    rows. This choice is made on the held-out rows, which favours randomized response slightly.
-
-    The 95 % interval is for the mean difference on tables of this size, whose rows are drawn independently from the
-    same population. It does not bound the result of a single run. It is approximate, and tends to be too wide:
-    the allowance for rows that trials share also widens the mechanisms' noise, which they do not share.
-
-    Args:
-        metric: ``auc`` or ``accuracy``: the score by which ``run`` judges a model of these data.
-        mean: Mean of the differences. It is positive if resampling did better.
-        low: Lower end of the interval; -1 if the trials all gave the same difference, and so do not show the noise.
-        high: Upper end; 1 in that case.
-        differences: The difference in each trial. A trial whose held-out rows lack a class has no AUC, and is left out.
-        within_noise: Whether the interval contains 0. That does not show that the two are equally good.
-        summary: The result in words.
-
-    Example:
-        >>> from p2p_labeldp import compare
-        >>> difference = compare(data="iris", epsilon=1.0, trials=2, seed=0).against_flipping
-        >>> difference.metric, difference.within_noise
-        ('accuracy', True)
-    """
-
-    metric: str
-    mean: float
-    low: float
-    high: float
-    differences: tuple[float, ...]
-    within_noise: bool
-    summary: str
 
 
 def paired(

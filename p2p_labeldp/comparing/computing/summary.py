@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from statistics import fmean
 
 from p2p_labeldp.comparing.computing import methods
-from p2p_labeldp.comparing.computing.difference import PairedDifference, paired
+from p2p_labeldp.comparing.computing.difference import paired
 from p2p_labeldp.comparing.computing.one_trial import Trial, TrialScores, worst_guarantee
-from p2p_labeldp.comparing.output.printed_tables import WITHOUT_STRONG_FIT
-from p2p_labeldp.comparing.row import Compared, Comparison
+from p2p_labeldp.comparing.record import WITHOUT_STRONG_FIT, ComparisonRecord, PairedDifference
+from p2p_labeldp.comparing.row import Compared
 from p2p_labeldp.config import Config, Mechanism
 from p2p_labeldp.mechanisms import kinds, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -18,14 +18,16 @@ from p2p_labeldp.results.leading_score import leading_score
 from p2p_labeldp.series.confidence_interval import interval
 
 
-def comparison_of(trials: Sequence[Trial], config: Config, own: Sequence[Kind], *, seed: int | None) -> Comparison:
+def comparison_of(
+    trials: Sequence[Trial], config: Config, own: Sequence[Kind], *, seed: int | None
+) -> ComparisonRecord:
     """Returns the comparison of these trials. ``own`` has a user's mechanism, if there is one."""
     assert config.mechanism.target_epsilon is not None
     refusals = {key: reason for trial in trials for key, reason in trial.refusals.items()}
     sizes = [size for trial in trials for size in trial.sizes]
     rows = [_with_colluding_share(kind, config) for kind in compared_kinds(own)]
     last = trials[-1]
-    return Comparison(
+    return ComparisonRecord(
         rows=tuple(_row(kind, trials) for kind in rows if kind.key not in refusals),
         left_out=tuple(f"{kind.name}: {refusals[kind.key]}" for kind in rows if kind.key in refusals),
         epsilon=config.mechanism.target_epsilon,

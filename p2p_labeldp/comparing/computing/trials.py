@@ -10,22 +10,17 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from statistics import fmean
-from typing import Any
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
-from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.comparing.computing import methods, one_trial, summary
 from p2p_labeldp.comparing.computing.one_trial import Trial, TrialData
-from p2p_labeldp.comparing.curves_result import CurvePoint, Curves
-from p2p_labeldp.comparing.output.printed_tables import name_of
-from p2p_labeldp.comparing.output.scores import BEST_FIT, BEST_FLIPPING
-from p2p_labeldp.comparing.row import Comparison
+from p2p_labeldp.comparing.record import ComparisonRecord, CurvesRecord
+from p2p_labeldp.comparing.row import BEST_FIT, BEST_FLIPPING, CurvePoint, name_of
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.uses import Use
-from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import tasks
-from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.series.confidence_interval import interval
@@ -33,41 +28,6 @@ from p2p_labeldp.series.data_names import data_name
 
 TRIALS = 10
 MOST_TRIALS = 1000
-_FIELDS = dict.fromkeys((EPSILON.key, "epsilon", "target_epsilon"), "epsilons")
-
-
-def compare(
-    config: Config,
-    *,
-    seed: int | None,
-    trials: int = TRIALS,
-    data_directory: str | None = None,
-    table: UserTable | None = None,
-    on_trial: Callable[[int], None] = lambda number: None,
-    kind: Kind | None = None,
-    dask: str | None = None,
-) -> Comparison:
-    """Runs every mechanism on the configured data at the target epsilon. This reads the true labels.
-
-    Args:
-        config: Data, clusters, target epsilon and model.
-        seed: Seed of the first trial; each further trial takes the next number. None uses randomness of the operating
-            system. The choice of held-out rows is always public.
-        trials: Number of trials, 2 to 1000.
-        data_directory: Directory with the files of image data sets.
-        table: A user's table, in place of the configuration's data.
-        on_trial: Called with the number of each trial, from 1, when it has run.
-        kind: A user's mechanism, which gets the row ``own``. Those of the table have their rows anyway.
-        dask: Address of a Dask scheduler, whose workers run the trials. They get a user's table, with its labels.
-
-    Raises:
-        ConfigurationError: The settings are invalid for one of the mechanisms.
-    """
-    check(config, seed=seed, trials=trials)
-    own = [kind] if kind is not None and kind.claim else []
-    data = TrialData(seed, table, data_directory)
-    (done,) = run_trials(data, [config], own, trials=trials, dask=dask, on_step=on_trial)
-    return summary.comparison_of(done, config, own, seed=seed)
 
 
 def check(config: Config, *, seed: int | None, trials: int) -> float:
@@ -80,6 +40,11 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
     unused_keys.refuse(config, Use("compare"))
     assert config.mechanism.target_epsilon is not None  # a flip probability has been refused
     return config.mechanism.target_epsilon
+
+
+def own_kinds(kind: Kind | None) -> list[Kind]:
+    """Returns a named mechanism if it is the user's own. Those of the package have their rows anyway."""
+    return [kind] if kind is not None and kind.claim else []
 
 
 def run_trials(
@@ -137,32 +102,17 @@ def check_epsilons(epsilons: Sequence[float]) -> None:
         check_number(epsilon, "epsilons", least=uniform_rr.MIN_EPSILON, most=uniform_rr.MAX_EPSILON)
 
 
-def compare_epsilons(
-    configs: Sequence[Config],
-    *,
-    seed: int | None,
-    trials: int = TRIALS,
-    data_directory: str | None = None,
-    table: UserTable | None = None,
-    on_step: Callable[[int], None] = lambda number: None,
-    kind: Kind | None = None,
-    dask: str | None = None,
-) -> Curves:
-    """Like ``compare``, for configurations that differ only in their clusters and in epsilon, which must increase.
-
-    ``on_step`` is called with the number of finished steps. A step is one trial at one epsilon.
-    """
-    check_epsilons([check(config, seed=seed, trials=trials) for config in configs])
-    own = [kind] if kind is not None and kind.claim else []
-    with renaming_field(_FIELDS):
-        data = TrialData(seed, table, data_directory)
-        by_epsilon = run_trials(data, configs, own, trials=trials, dask=dask, on_step=on_step)
+def curves_of(
+    by_epsilon: Sequence[Sequence[Trial]], configs: Sequence[Config], kind: Kind | None, *, seed: int | None
+) -> CurvesRecord:
+    """Sums up the trials of each configuration. ``kind`` is a mechanism that the user has named."""
+    own = own_kinds(kind)
     comparisons = []
     points: list[CurvePoint] = []
     for config, done in zip(configs, by_epsilon, strict=True):
         comparisons.append(summary.comparison_of(done, config, own, seed=seed))
         points += _points(comparisons[-1], done, own)
-    return Curves(
+    return CurvesRecord(
         points=tuple(points),
         comparisons=tuple(comparisons),
         data=data_name(configs[0]),
@@ -182,12 +132,12 @@ def _drawn(named: Kind | None) -> tuple[str, ...]:
     return kinds.RESAMPLING, BEST_FLIPPING, third.key, methods.DP_SGD.key
 
 
-def _points(comparison: Comparison, trials: Sequence[Trial], own: Sequence[Kind]) -> Iterator[CurvePoint]:
+def _points(comparison: ComparisonRecord, trials: Sequence[Trial], own: Sequence[Kind]) -> Iterator[CurvePoint]:
     """Yields a point for each row of a comparison, for the best fit of flipping alone, and for each missing row."""
     rows = {row.key: row for row in comparison.rows}
     refusals = {key: reason for trial in trials for key, reason in trial.refusals.items()}
     for kind in summary.compared_kinds(own):
-        name = name_of({"key": kind.key, "name": kind.name})
+        name = name_of(kind)
         point = CurvePoint(epsilon=comparison.epsilon, key=kind.key, name=name)
         if kind.key in refusals:
             yield replace(point, left_out=refusals[kind.key])
@@ -198,21 +148,27 @@ def _points(comparison: Comparison, trials: Sequence[Trial], own: Sequence[Kind]
             point, against=row.against, delta=row.delta, local_epsilon=row.local_epsilon, trusted=row.trusted
         )
         accuracies, aucs = (summary.values_of(scores, metric) for metric in ("accuracy", "auc"))
-        yield replace(point, **_means(comparison, accuracies, aucs))
+        yield _with_means(point, comparison, accuracies, aucs)
         if kind.key == uniform_rr.KIND.key:
             accuracies = summary.best_flipping(trials, "accuracy")
             aucs = aucs and summary.best_flipping(trials, "auc")
             name += BEST_FIT if trials[0].strong_flipping else ""
-            yield replace(point, key=BEST_FLIPPING, name=name, **_means(comparison, accuracies, aucs))
+            yield _with_means(replace(point, key=BEST_FLIPPING, name=name), comparison, accuracies, aucs)
 
 
-def _means(comparison: Comparison, accuracies: Sequence[float], aucs: Sequence[float]) -> dict[str, Any]:
-    """Returns the fields of a point with the means and their intervals. Only trials with both classes have an AUC."""
-    fields = {}
-    for metric, values in (("accuracy", accuracies), ("auc", aucs)):
-        if values:
-            fields[metric] = fmean(values)
-        if len(values) > 1:
-            ends = interval(values, held_out=comparison.held_out, trained_on=comparison.trained_on)
-            fields[f"{metric}_low"], fields[f"{metric}_high"] = ends
-    return fields
+def _with_means(
+    point: CurvePoint, comparison: ComparisonRecord, accuracies: Sequence[float], aucs: Sequence[float]
+) -> CurvePoint:
+    """Returns the point with the means and their intervals. Only trials with both classes have an AUC."""
+    low, mean, high = _estimate(accuracies, comparison)
+    point = replace(point, accuracy=mean, accuracy_low=low, accuracy_high=high)
+    low, mean, high = _estimate(aucs, comparison)
+    return replace(point, auc=mean, auc_low=low, auc_high=high)
+
+
+def _estimate(scores: Sequence[float], comparison: ComparisonRecord) -> tuple[float | None, float | None, float | None]:
+    """Returns the lower end of the interval, the mean, and the upper end. A single score gives no interval."""
+    if len(scores) < 2:
+        return None, fmean(scores) if scores else None, None
+    low, high = interval(scores, held_out=comparison.held_out, trained_on=comparison.trained_on)
+    return low, fmean(scores), high

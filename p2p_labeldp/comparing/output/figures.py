@@ -11,14 +11,15 @@ from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.comparing.output import curve_lines
-from p2p_labeldp.comparing.output import scores as compared_scores
-from p2p_labeldp.comparing.output.curve_lines import NO_PRIVACY, Line, Record
-from p2p_labeldp.comparing.output.printed_tables import WITHOUT_STRONG_FIT
-from p2p_labeldp.comparing.output.scores import BEST_FLIPPING, CONSTANT
+from p2p_labeldp.comparing.output import curve_lines, scores
+from p2p_labeldp.comparing.output.curve_lines import NO_PRIVACY, CurveLine, local_epsilon_of
+from p2p_labeldp.comparing.output.scores import mean_of
+from p2p_labeldp.comparing.record import WITHOUT_STRONG_FIT, CurvesRecord
+from p2p_labeldp.comparing.row import BEST_FLIPPING, CONSTANT
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import plots
 from p2p_labeldp.results.leading_score import Score
+from p2p_labeldp.series.confidence_interval import CONFIDENCE
 from p2p_labeldp.user_io.wording import rounded_up
 
 _STYLE = plots.STYLE | {"font.size": 10}
@@ -45,21 +46,21 @@ _SHIFT_POINTS = 3.0  # between the error bars of two lines at one epsilon
 _NOTE_WIDTH = 130  # letters
 
 
-def figure(record: Record) -> Any:
+def figure(curves: CurvesRecord) -> Any:
     """Returns a Matplotlib figure of the leading score, with the other one beside it unless that would mislead."""
     with plots.new_figure(_SIZE, _STYLE) as made:
-        _fill(made, record, compared_scores.drawn(record["comparisons"][0]))
+        _fill(made, curves, scores.drawn(curves.comparisons[0]))
     return made
 
 
-def panel(record: Record, metric: Score, *, axes: Any = None) -> Any:
+def panel(curves: CurvesRecord, metric: Score, *, axes: Any = None) -> Any:
     """Draws one score, and returns the axes. The default axes are those of a new figure of ``pyplot``."""
     if axes is None:
         with plots.new_pyplot_figure(_STYLE, figsize=_SIZE, layout="constrained") as made:
-            return _fill(made, record, [metric])[0]
-    lines = curve_lines.drawn_lines(record)
-    handles = _draw_scores(axes, record, lines, metric)
-    axes.set_title(_title(record), **_AS_TYPED)
+            return _fill(made, curves, [metric])[0]
+    lines = curve_lines.drawn_lines(curves)
+    handles = _draw_scores(axes, curves, lines, metric)
+    axes.set_title(_title(curves), **_AS_TYPED)
     labels = [f"{line.name}: {line.against}; δ {_delta(line) if line.delta else '= 0'}" for line in lines]
     heading = "ε holds against (dashed: somebody sees the true labels)"
     legend = axes.legend(handles, labels, title=heading, fontsize="x-small", title_fontsize="x-small", loc="best")
@@ -68,20 +69,20 @@ def panel(record: Record, metric: Score, *, axes: Any = None) -> Any:
     return axes
 
 
-def _fill(made: Any, record: Record, metrics: Sequence[Score]) -> list[Any]:
+def _fill(made: Any, curves: CurvesRecord, metrics: Sequence[Score]) -> list[Any]:
     """Draws a panel for each score, and the guarantees below them. Returns the panels."""
-    lines = curve_lines.drawn_lines(record)
-    notes = textwrap.wrap(" ".join(_notes(record, lines, metrics)), _NOTE_WIDTH)
+    lines = curve_lines.drawn_lines(curves)
+    notes = textwrap.wrap(" ".join(_notes(curves, lines, metrics)), _NOTE_WIDTH)
     rows = 1.4 + len(lines) + 0.75 * len(notes)
     share = rows / (_ROWS_OF_PANELS + rows)
     made.get_layout_engine().set(w_pad=0.12, h_pad=0.06, rect=(0, share, 1, 1 - share))
     panels = list(made.subplots(1, len(metrics), squeeze=False)[0])
     for axes, metric in zip(panels, metrics, strict=True):
-        _draw_scores(axes, record, lines, metric)
+        _draw_scores(axes, curves, lines, metric)
     if len(panels) == 1:
-        panels[0].set_title(_title(record), **_AS_TYPED)
+        panels[0].set_title(_title(curves), **_AS_TYPED)
     else:
-        made.suptitle(_title(record), **_AS_TYPED)
+        made.suptitle(_title(curves), **_AS_TYPED)
     table = made.add_axes((0.015, 0, 0.97, share))
     table.set(xlim=(0, 1), ylim=(rows - 0.5, -0.5))
     table.set_axis_off()
@@ -91,22 +92,18 @@ def _fill(made: Any, record: Record, metrics: Sequence[Score]) -> list[Any]:
     return panels
 
 
-def _title(record: Record) -> str:
-    first = record["comparisons"][0]
-    return f"{record['data']}: {first['trained_on']:,} peers, {len(first['classes'])} classes"
+def _title(curves: CurvesRecord) -> str:
+    first = curves.comparisons[0]
+    return f"{curves.data}: {first.trained_on:,} peers, {len(first.classes)} classes"
 
 
-def _draw_scores(axes: Any, record: Record, lines: Sequence[Line], metric: Score) -> list[Any]:
+def _draw_scores(axes: Any, curves: CurvesRecord, lines: Sequence[CurveLine], metric: Score) -> list[Any]:
     """Draws the lines and the two references. Returns the handle of each line, for a legend."""
-    epsilons = record["epsilons"]
-    axes.set(xscale="log", xlabel="ε (smaller is more private)", ylabel=_axis_label(record, metric))
+    epsilons = curves.epsilons
+    axes.set(xscale="log", xlabel="ε (smaller is more private)", ylabel=_axis_label(curves, metric))
     handles = []
     for number, line in enumerate(lines):
-        by_epsilon = {point["epsilon"]: point for point in line.points}
-        keys = (f"{metric}_low", metric, f"{metric}_high")
-        # A missing point becomes NaN, which leaves a gap in the line.
-        values = [[by_epsilon.get(epsilon, {}).get(key) for epsilon in epsilons] for key in keys]
-        low, mean, high = np.array(values, dtype=float)
+        low, mean, high = np.array(_estimates(line, epsilons, metric)).T
         style: dict[str, Any] = _style(line) | ({} if len(epsilons) <= _MOST_WITH_BARS else {"marker": ""})
         (curve,) = axes.plot(epsilons, mean, label=line.name, **style)
         if len(epsilons) <= _MOST_WITH_BARS:
@@ -115,36 +112,45 @@ def _draw_scores(axes: Any, record: Record, lines: Sequence[Line], metric: Score
         else:
             axes.fill_between(epsilons, low, high, color=style["color"], alpha=0.07 * style["linewidth"], linewidth=0)
         handles.append(curve)
-    _draw_references(axes, record, metric)
+    _draw_references(axes, curves, metric)
     _set_ticks(axes, epsilons)
     return handles
 
 
-def _axis_label(record: Record, metric: Score) -> str:
+def _estimates(line: CurveLine, epsilons: Sequence[float], metric: Score) -> list[tuple[float, float, float]]:
+    """Returns the mean at each epsilon between the ends of its interval. What is missing is NaN, which leaves a gap."""
+    estimates = dict.fromkeys(epsilons, (math.nan, math.nan, math.nan))
+    for point in line.points:
+        low, high = scores.interval_of(point, metric) or (math.nan, math.nan)
+        estimates[point.epsilon] = (low, mean_of(point, metric), high)
+    return list(estimates.values())
+
+
+def _axis_label(curves: CurvesRecord, metric: Score) -> str:
     """Names a score. Only ``panel`` can be asked for an accuracy that misleads."""
     label = f"held-out {metric.printed}"
-    if metric is Score.ACCURACY and compared_scores.has_misleading_accuracy(record["comparisons"][0]):
+    if metric is Score.ACCURACY and scores.has_misleading_accuracy(curves.comparisons[0]):
         return f"{label}\n(lowered by flagging rare cases; judge by the AUC)"
     return label
 
 
-def _style(line: Line) -> dict[str, Any]:
+def _style(line: CurveLine) -> dict[str, Any]:
     """Returns the look of a line. It is dashed if somebody sees the true labels."""
     return _LINES.get(line.key, _OTHER_LINE) | {"linestyle": "-" if line.trusted == "nobody" else "--"}
 
 
-def _draw_references(axes: Any, record: Record, metric: Score) -> None:
+def _draw_references(axes: Any, curves: CurvesRecord, metric: Score) -> None:
     """Draws the model without privacy and one that knows nothing. The upper one is named above, the other below."""
     references = {NO_PRIVACY: ("without privacy", ":"), CONSTANT: (metric.baseline_name, "-.")}
-    scores = {key: curve_lines.reference(record, key, metric) for key in references}
-    upper = max(scores, key=scores.__getitem__)
+    heights = {key: curve_lines.reference(curves, key, metric) for key in references}
+    upper = max(heights, key=heights.__getitem__)
     ground = {"facecolor": axes.get_facecolor(), "edgecolor": "none", "alpha": 0.8, "pad": 0.5}  # bars can cross a name
     for key, (name, dashes) in references.items():
-        axes.axhline(scores[key], color=plots.LOCAL, linestyle=dashes, linewidth=1, zorder=1, label=name)
+        axes.axhline(heights[key], color=plots.LOCAL, linestyle=dashes, linewidth=1, zorder=1, label=name)
         # Curves rise, so the upper left and the lower right corner are free.
         x, ha, va, away = (0.01, "left", "bottom", 3) if key == upper else (0.99, "right", "top", -3)
         place = {"xycoords": axes.get_yaxis_transform(), "textcoords": "offset points", "ha": ha, "va": va}
-        axes.annotate(name, (x, scores[key]), (0, away), color=plots.LOCAL, fontsize="small", bbox=ground, **place)
+        axes.annotate(name, (x, heights[key]), (0, away), color=plots.LOCAL, fontsize="small", bbox=ground, **place)
     axes.margins(y=0.08)  # room for the two names
 
 
@@ -164,7 +170,7 @@ def _set_ticks(axes: Any, epsilons: Sequence[float]) -> None:
     axes.xaxis.set_ticks([], minor=True)
 
 
-def _draw_guarantees(table: Any, lines: Sequence[Line]) -> None:
+def _draw_guarantees(table: Any, lines: Sequence[CurveLine]) -> None:
     """Writes a row for each line, into axes in which a row has the height 1."""
     words = {"va": "center", "fontsize": 9, **_AS_TYPED}
     for heading, x in _COLUMNS.items():
@@ -177,34 +183,35 @@ def _draw_guarantees(table: Any, lines: Sequence[Line]) -> None:
             table.text(x, row, cell, **words)
 
 
-def _delta(line: Line) -> str:
+def _delta(line: CurveLine) -> str:
     return f"≤ {rounded_up(line.delta)}" if line.delta else "0"
 
 
-def _local_epsilon(line: Line) -> str:
-    if all(point["local_epsilon"] <= point["epsilon"] for point in line.points):
+def _local_epsilon(line: CurveLine) -> str:
+    if all(local_epsilon_of(point) <= point.epsilon for point in line.points):
         return "the same ε"
     if math.isinf(line.local_epsilons[1]):
         return "no guarantee"
     return " to ".join(dict.fromkeys(f"{float(rounded_up(value)):g}" for value in line.local_epsilons))
 
 
-def _notes(record: Record, lines: Sequence[Line], metrics: Sequence[Score]) -> list[str]:
+def _notes(curves: CurvesRecord, lines: Sequence[CurveLine], metrics: Sequence[Score]) -> list[str]:
     """Returns what the numbers rest on, for a reader who has only the figure."""
-    trials = {metric.printed: compared_scores.trials_behind(record["comparisons"][0], metric) for metric in metrics}
+    trials = {metric.printed: scores.trials_behind(curves.comparisons[0], metric) for metric in metrics}
     counts = set(trials.values())
     behind = counts.pop() if len(counts) == 1 else " and ".join(f"{count} ({name})" for name, count in trials.items())
     notes = [
-        f"Means of {behind} with approximate {100 * record['confidence']:.0f} % intervals.",
+        f"Means of {behind} with approximate {100 * CONFIDENCE:.0f} % intervals.",
         "They use the true labels, so they are not private.",
-        curve_lines.about_learner(record),
+        curve_lines.about_learner(curves),
         "Only DP-SGD also protects the features.",
     ]
-    if not record["has_strong_fit"]:
+    if not curves.has_strong_fit:
         return [*notes, WITHOUT_STRONG_FIT]
     notes.append("The best fit is chosen on the held-out rows")
     flipping = next(line for line in lines if line.key == BEST_FLIPPING)
     metric = metrics[0]
-    passes = max(point[metric] for point in flipping.points) > curve_lines.reference(record, NO_PRIVACY, metric)
+    highest = max(mean_of(point, metric) for point in flipping.points)
+    passes = highest > curve_lines.reference(curves, NO_PRIVACY, metric)
     notes[-1] += ", so it can pass the dotted line." if passes else "."
     return notes

@@ -11,12 +11,14 @@ from pathlib import Path
 
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.output.result_files import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.measuring.row import Row, from_line, to_line
 from p2p_labeldp.reports import plots
 from p2p_labeldp.series import row_file
 
 NAME = "measure.jsonl"
+TABLE = "measure.csv"
+FIGURE = "measure"
+OVERVIEW = "measure-overview"
 RESULTS = (TABLE, *(f"{FIGURE}.{ending}" for ending in plots.FORMATS))
 """The files that ``result_files`` writes beside it, again after each measurement."""
 _OVERVIEWS = tuple(f"{OVERVIEW}.{ending}" for ending in plots.FORMATS)  # likewise; older directories lack them

@@ -1,7 +1,7 @@
 """Shows the rows of a measurement.
 
 - ``printed_answer``: the sections that the command prints, with the verdict
-- ``printed_tables``: the columns of every printed table
+- ``printed_tables``: the columns of every printed table; ``notes``: the explanations and warnings below them
 - ``result_files``: writes ``measure.csv`` and the figures
 - ``figures``: chooses the values and words of the figures; ``bands``: those values for one size
 - ``figure_layout``: arranges the panels, which ``epsilon_panel`` and ``score_panel`` draw along ``size_axes``

@@ -1,4 +1,4 @@
-"""The values that the figures of ``measure`` and the report page show for one cluster size."""
+"""The values that the figures show for one cluster size. The report page of a run shows some of them too."""
 
 from dataclasses import dataclass
 

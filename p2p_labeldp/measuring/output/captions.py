@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 
 from p2p_labeldp.measuring.computing import model_quality, peer_plan
+from p2p_labeldp.measuring.record import MeasureRecord
 from p2p_labeldp.measuring.row import Row
 from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.results.leading_score import Score
@@ -24,16 +25,24 @@ def sentence(clause: str) -> str:
     return f"{clause[0].upper()}{clause[1:]}."
 
 
-def heading(rows: Sequence[Row], usual: str) -> str:
-    """Returns the name of a column for these rows.
+def name_of_calculated(rows: Sequence[Row]) -> str:
+    """Names the calculated epsilon. That of a user's mechanism is only a claim, so it is not called exact."""
+    return "stated" if rows[0].claim else "exact"
 
-    The estimate of real peers comes from no attack, and the epsilon of a user's mechanism is only a claim.
-    """
-    if usual == "measured" and rows[0].peers is not None:
-        return measurements.BY_FLIP_RATE
-    if usual == "exact" and rows[0].claim:
-        return "stated"
-    return usual
+
+def name_of_estimate(rows: Sequence[Row]) -> str:
+    """Names the estimate of epsilon. That of real peers comes from no attack, so it is not called measured."""
+    return "measured" if rows[0].peers is None else measurements.BY_FLIP_RATE
+
+
+def about_fixed_epsilon(record: MeasureRecord) -> list[str]:
+    """Returns sentences that say why epsilon is the same at all sizes; none if it is not."""
+    if record.fixed_epsilon is None:
+        return []
+    return [
+        f"Epsilon is fixed at {record.fixed_epsilon:g}, so only delta and the flips depend on the size.",
+        "To see epsilon fall instead, give flip_probability=0.1.",
+    ]
 
 
 def baseline(score: Score) -> str:

@@ -1,7 +1,7 @@
 """Draws epsilon against the cluster size. All adversaries of a size are compared at the delta of the learner alone."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
@@ -23,13 +23,15 @@ _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "
 
 def draw_simple(axis: Any, bands: Sequence[Band], *, stated: str, measured: str) -> None:
     """Draws the exact, the local and the measured epsilon. A size without an estimate shows its lower bound instead."""
-    _draw_line(axis, bands, "exact", "-", color=_colour(bands), linewidth=2, label=stated)
+    _draw_line(axis, bands, lambda band: band.exact, "-", color=_colour(bands), linewidth=2, label=stated)
     if any(band.resamples for band in bands) and not _has_failed(bands):
-        _draw_line(axis, bands, "local", "--", color=plots.LOCAL, label=_LOCAL)
+        _draw_line(axis, bands, lambda band: band.local, "--", color=plots.LOCAL, label=_LOCAL)
     if estimated := [band for band in bands if band.estimate]:
         _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
     if bounded := [band for band in bands if band.measured and not band.estimate]:
-        _draw_line(axis, bounded, "measured", "^", color="black", markerfacecolor="white", label=_AT_LEAST)
+        _draw_line(
+            axis, bounded, lambda band: band.measured, "^", color="black", markerfacecolor="white", label=_AT_LEAST
+        )
     _finish(axis, bands)
     axis.set_ylim(0, 1.05 * axis.get_ylim()[1])
 
@@ -53,7 +55,7 @@ def draw_ratios(axis: Any, bands: Sequence[Band]) -> None:
 
 def draw_flips(axis: Any, bands: Sequence[Band]) -> None:
     """Draws the flip probability of each size."""
-    _draw_line(axis, bands, "flip_probability", "o-", color="tab:purple", markersize=4)
+    _draw_line(axis, bands, lambda band: band.flip_probability, "o-", color="tab:purple", markersize=4)
     axis.set(title="Noise", ylabel="flip probability", ylim=(0, None))
     size_axes.label_sizes(axis, bands, [band.cluster_size for band in bands], _SIZE, most=5)
 
@@ -62,23 +64,23 @@ def _draw_all_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: 
     """Draws the strongest adversary first, so that the legend has the order of the lines."""
     has_shuffler = not math.isnan(bands[0].shuffle)
     if has_shuffler or bands[0].resamples:
-        _draw_line(axis, bands, "local", "--", color=plots.LOCAL, label=_LOCAL, zorder=3)
+        _draw_line(axis, bands, lambda band: band.local, "--", color=plots.LOCAL, label=_LOCAL, zorder=3)
     if not _has_failed(bands) and any(band.colluder is not None for band in bands):
         label = "against the learner and one colluding member"
-        _draw_line(axis, bands, "colluder", "s-", color=_COLLUDER, markersize=4, label=label)
-    _draw_line(axis, bands, "exact", "-", color=_colour(bands), linewidth=2, label=stated)
+        _draw_line(axis, bands, lambda band: band.colluder, "s-", color=_COLLUDER, markersize=4, label=label)
+    _draw_line(axis, bands, lambda band: band.exact, "-", color=_colour(bands), linewidth=2, label=stated)
     if estimated := [band for band in bands if band.estimate]:
         _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
     lower = [band.measured or math.nan for band in bands]
     sizes = [band.cluster_size for band in bands]
     (triangles,) = axis.plot(sizes, lower, "^", color="black", markersize=4.5, markerfacecolor="white")
     if has_shuffler:
-        _draw_line(axis, bands, "shuffle", "-.", color=plots.SHUFFLE, linewidth=1, label="trusted shuffler, same flips")
+        label = "trusted shuffler, same flips"
+        _draw_line(axis, bands, lambda band: band.shuffle, "-.", color=plots.SHUFFLE, linewidth=1, label=label)
     with_rate = [band for band in bands if band.paper is not None and math.isfinite(band.paper)]
     if with_rate:
-        _draw_line(
-            axis, with_rate, "paper", ".:", color=_PAPER, linewidth=1, label="paper's asymptotic rate, no guarantee"
-        )
+        label = "paper's asymptotic rate, no guarantee"
+        _draw_line(axis, with_rate, lambda band: band.paper, ".:", color=_PAPER, linewidth=1, label=label)
     least = min(band.exact for band in bands)
     if has_shuffler and least > 0:
         axis.set_yscale("log", subs=(2, 5))
@@ -98,7 +100,7 @@ def _finish(axis: Any, bands: Sequence[Band]) -> None:
     for band in failed:
         axis.axvline(band.cluster_size, color=FAILED, alpha=0.2, linewidth=16, zorder=0)
     if failed:
-        _draw_line(axis, failed, "exact", "X", color=FAILED, markersize=9, label="check failed")
+        _draw_line(axis, failed, lambda band: band.exact, "X", color=FAILED, markersize=9, label="check failed")
     axis.set(title=_TITLE, ylabel=_EPSILON)
     size_axes.label_sizes(axis, bands, [band.cluster_size for band in bands], _SIZE)
     size_axes.label_deltas(axis, bands)
@@ -113,9 +115,11 @@ def _colour(bands: Sequence[Band]) -> str:
     return plots.MODEL if any(band.resamples for band in bands) else plots.BAND
 
 
-def _draw_line(axis: Any, bands: Sequence[Band], field: str, shape: str, **style: Any) -> None:
+def _draw_line(
+    axis: Any, bands: Sequence[Band], read: Callable[[Band], float | None], shape: str, **style: Any
+) -> None:
     sizes = [band.cluster_size for band in bands]
-    size_axes.draw_line(axis, sizes, [getattr(band, field) for band in bands], shape, **style)
+    size_axes.draw_line(axis, sizes, [read(band) for band in bands], shape, **style)
 
 
 def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) -> Any:

@@ -6,9 +6,9 @@ from typing import Any
 
 from p2p_labeldp.measuring.computing import model_quality
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.output import captions, scores
-from p2p_labeldp.measuring.output import figure_layout as size_plots
+from p2p_labeldp.measuring.output import captions, figure_layout, scores
 from p2p_labeldp.measuring.output.bands import Band, Estimate
+from p2p_labeldp.measuring.record import MeasureRecord
 from p2p_labeldp.measuring.row import Row
 from p2p_labeldp.mechanisms import uniform_rr
 from p2p_labeldp.reports.measurements import percent
@@ -18,18 +18,30 @@ from p2p_labeldp.series.data_names import data_name
 def detailed(rows: Sequence[Row], subject: str = "") -> Any:
     """Returns a Matplotlib figure of epsilon and the scores by cluster size, with all values for comparison."""
     title = _title(rows, subject)
-    return size_plots.bands_against_size(_bands(rows), title=title, scores=scores.drawn(rows), **_names(rows))
+    return figure_layout.bands_against_size(
+        _bands(rows), title=title, scores=scores.drawn(rows), stated=_name_of_line(rows), measured=_name_of_points(rows)
+    )
 
 
 def overview(rows: Sequence[Row], subject: str = "") -> Any:
     """Returns a Matplotlib figure of what a cluster size gains and costs: epsilon with delta, and the leading score."""
     title = _title(rows, subject)
-    return size_plots.overview_against_size(_bands(rows), title=title, score=scores.leading(rows), **_names(rows))
+    return figure_layout.overview_against_size(
+        _bands(rows),
+        title=title,
+        score=scores.leading(rows),
+        stated=_name_of_line(rows),
+        measured=_name_of_points(rows),
+    )
 
 
-def epsilon_panel(rows: Sequence[Row], *, note: str, axes: Any) -> Any:
+def epsilon_panel(record: MeasureRecord, *, axes: Any) -> Any:
     """Draws the left panel of the overview on ``axes``, or on new ones, and returns them."""
-    return size_plots.epsilon_against_size(_bands(rows), note=note, axes=axes, **_names(rows))
+    rows = record.rows
+    note = "\n".join(captions.about_fixed_epsilon(record))
+    return figure_layout.epsilon_against_size(
+        _bands(rows), note=note, axes=axes, stated=_name_of_line(rows), measured=_name_of_points(rows)
+    )
 
 
 def subject_of(settings: MeasureSettings) -> str:
@@ -84,17 +96,19 @@ def _estimate(low: float | None, middle: float | None, high: float | None) -> Es
     return None if low is None or middle is None or high is None else (low, middle, high)
 
 
-def _names(rows: Sequence[Row]) -> dict[str, str]:
-    """Returns the names of the line of calculated epsilons, and of the measured points."""
+def _name_of_line(rows: Sequence[Row]) -> str:
+    """Returns the name of the line of calculated epsilons."""
     first = rows[0]
     if first.flip_probability is None:
-        stated = f"{'claimed, not proved' if first.claim else 'stated'}, at δ = {first.delta:g}"
-    elif first.claim:
-        stated = "against the learner alone, claimed, not proved"
-    else:
-        stated = f"against the learner alone, {'upper bound' if first.classes > 2 else 'exact'}"
-    estimate = captions.heading(rows, "measured")
-    return {"stated": stated, "measured": f"{estimate}, {percent(first.confidence)} interval"}
+        return f"{'claimed, not proved' if first.claim else 'stated'}, at δ = {first.delta:g}"
+    if first.claim:
+        return "against the learner alone, claimed, not proved"
+    return f"against the learner alone, {'upper bound' if first.classes > 2 else 'exact'}"
+
+
+def _name_of_points(rows: Sequence[Row]) -> str:
+    """Returns the name of the measured epsilons."""
+    return f"{captions.name_of_estimate(rows)}, {percent(rows[0].confidence)} interval"
 
 
 def _title(rows: Sequence[Row], subject: str) -> str:

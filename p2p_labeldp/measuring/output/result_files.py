@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.errors import warn_caller
+from p2p_labeldp.measuring.computing.saved_rows import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.output import figures
 from p2p_labeldp.measuring.row import Row, plain
@@ -13,9 +14,6 @@ from p2p_labeldp.reports import plots
 from p2p_labeldp.results import output_files
 from p2p_labeldp.user_io.wording import counted, printable
 
-TABLE = "measure.csv"
-FIGURE = "measure"
-OVERVIEW = "measure-overview"
 _SETTINGS = ("cluster_size", "flip_probability", "engine", "adversary", "claim", "config_hash", "seed", "trials")
 """The columns that tell the rows of two measurements apart. ``claim`` names a user's mechanism, but not its code."""
 

@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 from p2p_labeldp.measuring.output import size_axes
-from p2p_labeldp.measuring.output.bands import Band
+from p2p_labeldp.measuring.output.bands import Band, Estimate
 from p2p_labeldp.reports import plots
 from p2p_labeldp.results.leading_score import Score
 
@@ -20,7 +20,7 @@ def draw(axis: Any, bands: Sequence[Band], score: Score) -> None:
     """Draws the score of the bands, of which at least one has runs. A size without any model has a gap and a note."""
     played = sorted((band for band in bands if band.has_runs), key=lambda band: band.size_of_scores)
     sizes = [band.size_of_scores for band in played]
-    if scored := [band for band in played if getattr(band, score) is not None]:
+    if scored := [band for band in played if _mean(band, score) is not None]:
         fullest = max(scored, key=lambda band: _runs_with(score, band))
         _draw_baselines(axis, sizes, fullest, score)
         _draw_means(axis, played, score, label=_name_of_means(scored, runs=fullest.runs))
@@ -32,6 +32,14 @@ def draw(axis: Any, bands: Sequence[Band], score: Score) -> None:
             axis.text(band.size_of_scores, 0.5, note, **middle, **_UPRIGHT_NOTE)
     axis.set(ylabel=f"held-out {score.printed}")
     size_axes.label_sizes(axis, bands, sizes, "actual cluster size (median)")
+
+
+def _mean(band: Band, score: Score) -> float | None:
+    return band.auc if score is Score.AUC else band.accuracy
+
+
+def _estimate(band: Band, score: Score) -> Estimate | None:
+    return band.auc_estimate if score is Score.AUC else band.accuracy_estimate
 
 
 def _fit_heights(axis: Any) -> None:
@@ -67,7 +75,7 @@ def _name_of_means(bands: Sequence[Band], *, runs: int) -> str:
 
 def _draw_baselines(axis: Any, sizes: Sequence[int], band: Band, score: Score) -> None:
     """Draws the score without privacy, and that without knowledge. The name of the latter stands at its line."""
-    ceiling = getattr(band, f"{score}_non_private")
+    ceiling = band.auc_non_private if score is Score.AUC else band.accuracy_non_private
     size_axes.draw_line(axis, sizes, [ceiling] * len(sizes), ":", color=plots.LOCAL, label="without privacy")
     floor = score.without_knowledge(band.accuracy_constant)
     if floor is not None:
@@ -76,8 +84,8 @@ def _draw_baselines(axis: Any, sizes: Sequence[int], band: Band, score: Score) -
 
 
 def _draw_means(axis: Any, bands: Sequence[Band], score: Score, *, label: str) -> None:
-    if with_bars := [band for band in bands if getattr(band, f"{score}_estimate")]:
-        low, middle, high = np.array([getattr(band, f"{score}_estimate") for band in with_bars]).T
+    if with_bars := [band for band in bands if _estimate(band, score)]:
+        low, middle, high = np.array([_estimate(band, score) for band in with_bars]).T
         errors = np.maximum((middle - low, high - middle), 0)  # rounding can put the mean of equal values beyond an end
         sizes = [band.size_of_scores for band in with_bars]
         axis.errorbar(sizes, middle, errors, fmt="none", color=plots.MODEL, capsize=3)
@@ -92,7 +100,8 @@ def _mark_doubtful_means(axis: Any, bands: Sequence[Band], score: Score) -> None
         _draw_points(axis, lacking, score, "X", color="tab:red", markersize=8, label="some runs gave no model")
     for band in bands:
         if (count := _runs_with(score, band)) < band.runs:
-            height = getattr(band, score)
+            height = _mean(band, score)
+            assert height is not None  # only bands with this score are marked
             is_high = height > sum(axis.get_ylim()) / 2
             inwards = {"xytext": (-7, -8 if is_high else 8), "va": "top" if is_high else "bottom"}
             point = (band.size_of_scores, height)
@@ -101,4 +110,4 @@ def _mark_doubtful_means(axis: Any, bands: Sequence[Band], score: Score) -> None
 
 def _draw_points(axis: Any, bands: Sequence[Band], score: Score, shape: str, **style: Any) -> None:
     sizes = [band.size_of_scores for band in bands]
-    size_axes.draw_line(axis, sizes, [getattr(band, score) for band in bands], shape, **style)
+    size_axes.draw_line(axis, sizes, [_mean(band, score) for band in bands], shape, **style)

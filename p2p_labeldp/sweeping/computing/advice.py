@@ -19,8 +19,8 @@ from p2p_labeldp.experiment import loss_remedy
 from p2p_labeldp.experiment.loss_remedy import MAIL, TOLERATED_LOSS
 from p2p_labeldp.reports import loss_advice, result_warnings
 from p2p_labeldp.results.result import ConditionsResult, Result
-from p2p_labeldp.sweeping.output.printed_answer import LOST_CLUSTERS
-from p2p_labeldp.sweeping.output.setting_labels import name_of, text_of
+from p2p_labeldp.sweeping.computing.setting_names import name_of, text_of
+from p2p_labeldp.sweeping.record import LOST_CLUSTERS, AdviceEntry
 from p2p_labeldp.user_io.remedies import Wording, with_options
 
 _LOST_REPORTS = "lost-reports"
@@ -97,7 +97,7 @@ def _value_in(option: str, setting: Setting | None) -> Any:
     return parsed(setting.key + "=" + option.removeprefix(setting.option).strip()).value
 
 
-def of_sweep(grid: Grid, by_point: _ByPoint) -> list[dict[str, Any]]:
+def of_sweep(grid: Grid, by_point: _ByPoint) -> list[AdviceEntry]:
     """Returns ``Sweep.advice``. ``by_point`` has every point that could run, with the advice of all its runs."""
     entries = [
         *_about_lost_clusters(grid, by_point),
@@ -110,7 +110,7 @@ def of_sweep(grid: Grid, by_point: _ByPoint) -> list[dict[str, Any]]:
 
 def _entry(
     grid: Grid, code: str, points: Sequence[Point], problem: str, remedy: str, settings: dict[str, Any]
-) -> dict[str, Any]:
+) -> AdviceEntry:
     named = [dict(zip(grid.varied, point, strict=True)) for point in points]
     return {"code": code, "points": named, "problem": problem, "remedy": remedy, "settings": settings}
 
@@ -120,7 +120,7 @@ def _with_code(by_point: _ByPoint, code: str) -> dict[Point, list[Advice]]:
     return {point: advice for point, advice in chosen.items() if advice}
 
 
-def _about_lost_clusters(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, Any]]:
+def _about_lost_clusters(grid: Grid, by_point: _ByPoint) -> Iterator[AdviceEntry]:
     """Yields one entry for the points that a tolerated loss would have saved, and one for each other remedy."""
     savable: dict[Point, list[Advice]] = {}
     by_other_remedy: dict[str, list[Point]] = defaultdict(list)
@@ -141,7 +141,7 @@ def _about_lost_clusters(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, A
         yield _entry(grid, LOST_CLUSTERS, points, "clusters were lost", remedy, {})
 
 
-def _about_the_network(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, Any]]:
+def _about_the_network(grid: Grid, by_point: _ByPoint) -> Iterator[AdviceEntry]:
     """Yields one entry for all points whose network has cost reports, with the largest value of each setting."""
     advised = {point: [one for one in advice if one.settings] for point, advice in by_point.items()}
     points = [point for point, advice in advised.items() if advice]
@@ -160,7 +160,7 @@ def _about_the_network(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, Any
     yield _entry(grid, code, points, problem, remedy, settings)
 
 
-def _about_real_rounds(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, Any]]:
+def _about_real_rounds(grid: Grid, by_point: _ByPoint) -> Iterator[AdviceEntry]:
     if points := list(_with_code(by_point, _STRICTER_THAN_REAL)):
         remedy = "a real round has " + loss_advice.setting(TOLERATED_LOSS, LOSS_IF_PEERS_LEAVE)
         yield _entry(grid, _STRICTER_THAN_REAL, points, "reports were lost with a low tolerated loss", remedy, {})
@@ -183,7 +183,7 @@ def _how_to_tolerate(grid: Grid, affected: Sequence[Point], finished: Sequence[P
     return Wording(", so give that with --set", python=", so give that in settings") + instead
 
 
-def _about_warnings(grid: Grid, by_point: _ByPoint) -> Iterator[dict[str, Any]]:
+def _about_warnings(grid: Grid, by_point: _ByPoint) -> Iterator[AdviceEntry]:
     for code, (problem, setting, otherwise) in _WARNINGS.items():
         affected = _with_code(by_point, code)
         if not affected:

@@ -12,14 +12,14 @@ from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, printing_warnings
 from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment, shared_work
-from p2p_labeldp.sweeping import row as columns
+from p2p_labeldp.sweeping import row
 from p2p_labeldp.sweeping.computing import advice, varied_tables
 from p2p_labeldp.sweeping.computing.advice import Advice
 from p2p_labeldp.sweeping.computing.order import Task
-from p2p_labeldp.sweeping.computing.plan import Plan
+from p2p_labeldp.sweeping.computing.plan import SweepPlan
 
 
-class Outcome(msgspec.Struct):
+class RunOutcome(msgspec.Struct):
     """What a sweep keeps of a run. ``digest`` is that of its point, and ``error`` says why it could not run."""
 
     digest: str
@@ -31,13 +31,13 @@ class Outcome(msgspec.Struct):
     advice: list[Advice] = []
 
 
-def run_batch(plan: Plan, batch: Sequence[Task]) -> list[Outcome]:
+def run_batch(plan: SweepPlan, batch: Sequence[Task]) -> list[RunOutcome]:
     """Runs the tasks that a worker gets together. It keeps nothing of them for its next batch."""
     with shared_work.sharing():
         return [run_one(plan, task) for task in batch]
 
 
-def run_one(plan: Plan, task: Task) -> Outcome:
+def run_one(plan: SweepPlan, task: Task) -> RunOutcome:
     """Runs a point with one seed. Warnings are collected, so that each is shown only once."""
     point, digest, seed = task
     resolved = plan.grid.at(point)._replace(seed=seed)
@@ -51,14 +51,14 @@ def run_one(plan: Plan, task: Task) -> Outcome:
                 lambda engine: prepared, resolved, engine=plan.engine, warn=False, needs_all_views=False
             )
     except (ConfigurationError, ClusterTooSmall) as exc:
-        return Outcome(digest, seed, error=table + str(exc))
+        return RunOutcome(digest, seed, error=table + str(exc))
     defaults = _defaults(prepared, done, {*resolved.given, *plan.grid.varied})
     due = advice.of_run(done.result, done.config.mechanism.tolerated_loss)
     worded = [table + resolved.entry.reader(warning) for warning in warnings]
-    return Outcome(digest, seed, columns.figures_of(done), defaults, worded, advice=due)
+    return RunOutcome(digest, seed, row.figures_of(done), defaults, worded, advice=due)
 
 
-def _prepare(plan: Plan, resolved: Resolved, warnings: list[str]) -> PreparedRun:
+def _prepare(plan: SweepPlan, resolved: Resolved, warnings: list[str]) -> PreparedRun:
     config, seed, engine, kind = resolved.config, resolved.seed, plan.engine, plan.kind
     table = plan.table_for(config)
     if default_count.is_suggested(resolved, engine=engine, note=warnings.append, kind=kind, table=table):

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.engines import table as engines
-from p2p_labeldp.sweeping.computing.plan import Plan
+from p2p_labeldp.sweeping.computing.plan import SweepPlan
 
 _OF_CLUSTERS = ("data.", "clusters.")
 """Beginnings of the keys that decide the rows and the clusters."""
@@ -49,7 +49,7 @@ def _rank(key: str) -> int:
     return next((rank for rank, start in enumerate(_SLOWEST_FIRST) if key.startswith(start)), len(_SLOWEST_FIRST))
 
 
-def batches(plan: Plan, missing: Sequence[Task], *, jobs: int, dask: str | None) -> list[list[Task]]:
+def batches(plan: SweepPlan, missing: Sequence[Task], *, jobs: int, dask: str | None) -> list[list[Task]]:
     """Divides the runs into batches with the same clusters. On a worker, only the runs of one batch share their work.
 
     Without workers, all runs share it anyway, and each is a batch of its own, so that it is saved at once. So is a

@@ -19,7 +19,7 @@ from p2p_labeldp.results.versions import versions
 from p2p_labeldp.sweeping.computing import varied_tables
 
 
-class Plan(NamedTuple):
+class SweepPlan(NamedTuple):
     """All that a worker needs to run any point. It has the user's ``tables``, because a worker may lack their files."""
 
     grid: Grid
@@ -59,7 +59,7 @@ class Plan(NamedTuple):
 
 def plan_of(
     grid: Grid, engine: str | None, *, table: UserTable | None = None, code: str = "", directory: str | None = None
-) -> Plan:
+) -> SweepPlan:
     """Returns the plan, or refuses a point whose settings do not suit each other.
 
     ``table`` has a caller's own rows, ``code`` names a mechanism, and ``directory`` has the files of image sets.
@@ -69,7 +69,7 @@ def plan_of(
     warnings = grid.check_keys(engine)
     kind = own_mechanism.kind_of(code) if code else None
     fingerprint = own_mechanism.fingerprint(code) if kind and kind.claim else ""
-    plan = Plan(grid, engine, kind, directory, tables={}, digests={}, training_rows={})
+    plan = SweepPlan(grid, engine, kind, directory, tables={}, digests={}, training_rows={})
     classes = {}
     for point in grid.points():
         config = grid.at(point).config
@@ -89,7 +89,7 @@ def plan_of(
     return plan
 
 
-def _check(plan: Plan, config: Config, classes: int, rows: int) -> None:
+def _check(plan: SweepPlan, config: Config, classes: int, rows: int) -> None:
     peers = config.data.peers or rows
     config_checks.check_supported(config, plan.engine)
     config_checks.check_cluster_size(config, config.data.peers or sys.maxsize)  # too few rows fail only this point

@@ -7,7 +7,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.config.grid import Grid
 from p2p_labeldp.config.origins import value_of
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.sweeping.output.setting_labels import name_of
+from p2p_labeldp.sweeping.computing.setting_names import name_of
 
 _SAME_TABLE = ("data.peers", "data.test_share", "data.verify")
 """The keys of the section ``data`` that do not change what is read."""

@@ -9,22 +9,24 @@ import numpy as np
 
 from p2p_labeldp.reports import plots
 from p2p_labeldp.results.leading_score import Score
-from p2p_labeldp.sweeping.output import printed_answer as sweep_answer
-from p2p_labeldp.sweeping.output import printed_tables as sweep_table
-from p2p_labeldp.sweeping.output import score_panel as sweep_score_panel
-from p2p_labeldp.sweeping.output import scores as sweep_scores
-from p2p_labeldp.sweeping.output.printed_answer import GUARANTEES, values_of
-from p2p_labeldp.sweeping.output.score_panel import Line
-from p2p_labeldp.sweeping.output.scores import Record
-from p2p_labeldp.sweeping.output.setting_labels import axis_of, figure_name_of, text_of, value_of
+from p2p_labeldp.sweeping.computing.setting_names import text_of
+from p2p_labeldp.sweeping.means import Average, PointMeans
+from p2p_labeldp.sweeping.output import captions, quantities, score_panel, scores
+from p2p_labeldp.sweeping.output.quantities import GUARANTEES, Quantity, values_of
+from p2p_labeldp.sweeping.output.score_panel import SweepLine
+from p2p_labeldp.sweeping.output.setting_labels import axis_of, figure_name_of, value_of
+from p2p_labeldp.sweeping.record import LOST_CLUSTERS, SweepRecord, points_of
 
-COSTS = {sweep_table.DURATION: "duration ({clock} {unit})", "messages_per_peer": "messages for each peer"}
-_AFTER_SCORES = {
-    "reported_share": "share of the peers that reported",
-    sweep_table.FLIPS: "mean flip probability",
-    **COSTS,
-    "epsilon": "ε against the learner\n(smaller is more private)",
-    "delta": "δ (smaller is more private)",
+_Panel = Score | Quantity
+"""What a panel shows."""
+_COSTS = (quantities.duration, quantities.messages)
+_AFTER_SCORES: dict[Quantity, str] = {
+    quantities.reported_share: "share of the peers that reported",
+    quantities.flips: "mean flip probability",
+    quantities.duration: "duration ({clock} {unit})",
+    quantities.messages: "messages for each peer",
+    quantities.epsilon: "ε against the learner\n(smaller is more private)",
+    quantities.delta: "δ (smaller is more private)",
 }
 """The panels that follow those of the scores, with the names of their axes."""
 _STYLE = plots.STYLE | {
@@ -41,141 +43,145 @@ _MOST_TICKS = 9
 _LONGEST_AXIS_NAME = 36  # letters in one line
 
 
-def figure(record: Record) -> Any:
+def figure(sweep: SweepRecord) -> Any:
     """Returns a Matplotlib figure with a panel for each of the main figures that the runs have, the scores first."""
-    lines = _lines(record)
-    further = [name for name in _AFTER_SCORES if _has_panel(record, name)]
-    names = [*sweep_scores.shown(record), *further] or ["reported_share"]
-    columns = 2 if len(names) == 4 else min(len(names), 3)
-    rows = math.ceil(len(names) / columns)
+    lines = _lines(sweep)
+    further = [quantity for quantity in _AFTER_SCORES if _has_panel(sweep, quantity)]
+    panels: list[_Panel] = [*scores.shown(sweep), *further] or [quantities.reported_share]
+    columns = 2 if len(panels) == 4 else min(len(panels), 3)
+    rows = math.ceil(len(panels) / columns)
     width = 4 + 2 * columns
-    entries = {line.label: line.style for line in lines} | dict(_special_markers(record))
+    entries = {line.label: line.style for line in lines} | dict(_special_markers(sweep))
     legend_columns = max(1, 13 * width // (max([15, *map(len, entries)]) + 8))  # an inch holds about 13 letters
-    caption = textwrap.wrap(" ".join(_caption(record)), 16 * width)
+    caption = textwrap.wrap(" ".join(_caption(sweep)), 16 * width)
     below = 0.1 + 0.14 * len(caption)  # inches
     height = 0.7 + 3 * rows + 0.2 * math.ceil(len(entries) / legend_columns) + below
     with plots.new_figure((width, height), _STYLE) as made:
         made.get_layout_engine().set(w_pad=0.1, h_pad=0.07)
         main, foot = made.subfigures(2, height_ratios=(height - below, below))
-        for number, name in enumerate(names, start=1):
-            _draw_panel(main.add_subplot(rows, columns, number), record, name, lines)
+        for number, panel in enumerate(panels, start=1):
+            _draw_panel(main.add_subplot(rows, columns, number), sweep, panel, lines)
         main.align_ylabels()
-        main.suptitle(_title(record))
+        main.suptitle(_title(sweep))
         handles = [main.axes[0].plot([], [], **style)[0] for style in entries.values()]
         place = {"loc": "outside lower center", "ncols": legend_columns, "handlelength": 2.6}
-        main.legend(handles, entries, title=_explained_settings(record), **place)
+        main.legend(handles, entries, title=_explained_settings(sweep), **place)
         foot.text(0.015, 0.95, "\n".join(caption), va="top", fontsize=8, color=plots.LOCAL)
     return made
 
 
-def _title(record: Record) -> str:
-    trials = record["trials"]
+def _title(sweep: SweepRecord) -> str:
+    trials = sweep.trials
     runs = f"means of {trials} simulated runs" if trials > 1 else "single simulated runs"
-    return f"{sweep_answer.title(record)}, {runs}"
+    return f"{captions.title(sweep)}, {runs}"
 
 
-def _count_of_lines(record: Record) -> int:
-    _, *others = record["varied"].values()
+def _count_of_lines(sweep: SweepRecord) -> int:
+    _, *others = sweep.varied.values()
     return math.prod(map(len, others))
 
 
-def _lines(record: Record) -> list[Line]:
-    varied = record["varied"]
+def _lines(sweep: SweepRecord) -> list[SweepLine]:
+    varied = sweep.varied
     _, *others = varied
-    is_private = math.inf not in values_of(record["means"], "local_epsilon")
+    is_private = math.inf not in values_of(points_of(sweep), quantities.local_epsilon)
     only_label = "with privacy" if is_private else "simulated rounds"
-    count = _count_of_lines(record)
+    count = _count_of_lines(sweep)
     lines = []
     for index in range(min(count, _MOST_LINES)):
-        points = record["means"][index::count]
-        texts = {key: value_of(key, points[0][key], varied[key]) for key in others}
-        settings = (f"{_name_and_meaning(record, key)[0]} = {text}" for key, text in texts.items())
-        lines.append(Line(points, ", ".join(settings) or only_label, _style(record, index)))
+        points = points_of(sweep)[index::count]
+        texts = {key: value_of(key, points[0].settings[key], varied[key]) for key in others}
+        settings = (f"{_name_and_meaning(sweep, key)[0]} = {text}" for key, text in texts.items())
+        lines.append(SweepLine(points, ", ".join(settings) or only_label, _style(sweep, index)))
     return lines
 
 
-def _name_and_meaning(record: Record, key: str) -> tuple[str, str]:
-    name, _, meaning = figure_name_of(key, record["varied"][key]).partition(" (")
+def _name_and_meaning(sweep: SweepRecord, key: str) -> tuple[str, str]:
+    name, _, meaning = figure_name_of(key, sweep.varied[key]).partition(" (")
     return name, meaning.removesuffix(")")
 
 
-def _explained_settings(record: Record) -> str | None:
+def _explained_settings(sweep: SweepRecord) -> str | None:
     """Returns the heading of the legend, which has the units or meanings of the settings that tell the lines apart."""
-    _, *others = record["varied"]
-    explained = (_name_and_meaning(record, key) for key in others)
+    _, *others = sweep.varied
+    explained = (_name_and_meaning(sweep, key) for key in others)
     return "; ".join(f"{name}: {meaning}" for name, meaning in explained if meaning) or None
 
 
-def _special_markers(record: Record) -> Iterator[tuple[str, dict[str, Any]]]:
+def _special_markers(sweep: SweepRecord) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yields the label and the style of each marker that some points have in place of that of their line."""
-    means = record["means"]
-    if any(point["accuracy"] is not None and sweep_scores.lacks_models(record, point) for point in means):
+    if any(scores.is_too_optimistic(sweep, point) for point in points_of(sweep)):
         yield "too optimistic: omits the failed runs", _INCOMPLETE | {"color": plots.LOCAL}
-    if False in values_of(means, "epsilon_proved"):
-        label = sweep_answer.what_is_proved(record).replace("epsilon", "ε")
+    if captions.has_unproved_points(sweep):
+        label = captions.what_is_proved(sweep).replace("epsilon", "ε")
         yield label, _UNPROVED | {"color": plots.LOCAL, "marker": "o"}
 
 
-def _draw_panel(axes: Any, record: Record, name: str, lines: Sequence[Line]) -> None:
-    key, values = next(iter(record["varied"].items()))
+def _draw_panel(axes: Any, sweep: SweepRecord, panel: _Panel, lines: Sequence[SweepLine]) -> None:
+    key, values = next(iter(sweep.varied.items()))
     places = _set_horizontal_axis(axes, key, values)
-    if name in GUARANTEES and _coincide(record, name, lines):  # side by side, they would seem to differ
+    if panel in GUARANTEES and _coincide(sweep, panel, lines):  # side by side, they would seem to differ
         lines = [lines[0]._replace(style=lines[0].style | {"color": "black"})]
         axes.set_title("the same for all lines", fontsize=9)
     for index, line in enumerate(lines):
-        artists = _draw_line(axes, record, name, places, line)
+        artists = _draw_line(axes, sweep, panel, places, line)
         plots.shift(axes, artists, points=(index - (len(lines) - 1) / 2) * min(6, 18 / len(lines)))
-    if isinstance(name, Score):
-        sweep_score_panel.complete(axes, record, name, places, lines)
+    if isinstance(panel, Score):
+        score_panel.complete(axes, sweep, panel, places, lines)
     else:
-        _set_vertical_axis(axes, record, name)
-    if name in GUARANTEES:
+        _set_vertical_axis(axes, sweep, panel)
+    if panel in GUARANTEES:
         _mark_no_privacy(axes, places, lines)
     axes.minorticks_off()
 
 
-def _coincide(record: Record, name: str, lines: Sequence[Line]) -> bool:
+def _coincide(sweep: SweepRecord, panel: _Panel, lines: Sequence[SweepLine]) -> bool:
     """Returns whether there are several lines, and all would look the same in this panel."""
 
-    def look(point: Record) -> tuple[Any, ...]:
-        return point[name], point["epsilon_proved"], _would_mislead(record, point, name)
+    def look(point: PointMeans) -> tuple[Any, ...]:
+        return _average_of(point, panel).mean, point.epsilon_proved, _would_mislead(sweep, point, panel)
 
     return len(lines) > 1 and len({tuple(map(look, line.points)) for line in lines}) == 1
 
 
-def _mark_no_privacy(axes: Any, places: Any, lines: Sequence[Line]) -> None:
+def _mark_no_privacy(axes: Any, places: Any, lines: Sequence[SweepLine]) -> None:
     """Writes "no privacy" at the points with an infinite epsilon, in the colour of their line if it is the only one."""
     upright = {"transform": axes.get_xaxis_transform(), "rotation": 90, "ha": "center", "va": "top"}
     for index, place in enumerate(places):
-        colours = [line.style["color"] for line in lines if line.points[index]["epsilon"] == math.inf]
+        colours = [line.style["color"] for line in lines if line.points[index].epsilon == math.inf]
         if colours:
             axes.text(place, 0.98, "no privacy", color=colours[0] if len(colours) == 1 else "black", **upright)
 
 
-def _would_mislead(record: Record, point: Record, name: str) -> bool:
+def _would_mislead(sweep: SweepRecord, point: PointMeans, panel: _Panel) -> bool:
     """Returns whether a panel leaves out a point. The delta of an infinite epsilon can be 0, but protects nothing."""
-    if isinstance(name, Score):
-        return sweep_scores.is_misleading(record, point, name)
-    return name in GUARANTEES and point["epsilon"] == math.inf
+    if isinstance(panel, Score):
+        return scores.is_misleading(sweep, point, panel)
+    return panel in GUARANTEES and point.epsilon == math.inf
 
 
-def _has_panel(record: Record, name: str) -> bool:
-    values = values_of([point for point in record["means"] if not _would_mislead(record, point, name)], name)
-    must_vary = name in (*GUARANTEES, sweep_table.FLIPS) or (
-        name == "reported_share" and record["engine"] == "population"
+def _average_of(point: PointMeans, panel: _Panel) -> Average:
+    return scores.average_of(point, panel) if isinstance(panel, Score) else panel(point)
+
+
+def _has_panel(sweep: SweepRecord, quantity: Quantity) -> bool:
+    points = points_of(sweep)
+    values = values_of([point for point in points if not _would_mislead(sweep, point, quantity)], quantity)
+    must_vary = quantity in (*GUARANTEES, quantities.flips) or (
+        quantity is quantities.reported_share and sweep.engine == "population"
     )
-    has_infinity = name == "epsilon" and math.inf in values_of(record["means"], name)
+    has_infinity = quantity is quantities.epsilon and math.inf in values_of(points, quantity)
     varies = bool(values) and (max(values) > 1.01 * min(values) or has_infinity)
-    return sweep_table.is_shown(record, name) and (varies or not must_vary)
+    return quantities.is_shown(sweep, quantity) and (varies or not must_vary)
 
 
 def _are_numbers(values: Sequence[Any]) -> bool:
     return all(isinstance(value, int | float) and not isinstance(value, bool) for value in values)
 
 
-def _style(record: Record, index: int) -> dict[str, Any]:
+def _style(sweep: SweepRecord, index: int) -> dict[str, Any]:
     """Returns the look of a line. Its colour shows the second setting, and its marker and dashes any further ones."""
-    first, *others = record["varied"].values()
+    first, *others = sweep.varied.values()
     second, further = divmod(index, math.prod(map(len, others[1:])))
     marker = _MARKERS[(further if others[1:] else second) % len(_MARKERS)]
     dashes = ("-", "--", (0, (1, 1)))[further % 3] if _are_numbers(first) else "none"  # nothing lies between words
@@ -206,19 +212,19 @@ def _set_horizontal_axis(axes: Any, key: str, values: Sequence[Any]) -> Any:
     return np.array(values)
 
 
-def _unit_size(record: Record, name: str) -> int:
+def _unit_size(sweep: SweepRecord, panel: _Panel) -> int:
     """Returns the number by which the values of a panel are divided. Only durations have a unit."""
-    return sweep_table.time_unit(record).seconds if name == sweep_table.DURATION else 1
+    return quantities.time_unit(sweep).seconds if panel is quantities.duration else 1
 
 
-def _set_vertical_axis(axes: Any, record: Record, name: str) -> None:
+def _set_vertical_axis(axes: Any, sweep: SweepRecord, quantity: Quantity) -> None:
     """Chooses a range that does not magnify noise."""
-    axes.set_ylabel(_AFTER_SCORES[name].format(clock=record["clock"], unit=sweep_table.time_unit(record).name))
+    axes.set_ylabel(_AFTER_SCORES[quantity].format(clock=sweep.clock, unit=quantities.time_unit(sweep).name))
     low, high = axes.dataLim.intervaly
-    if name in COSTS:  # the interval of a few skewed runs can be vast, and may then leave the panel
-        runs = np.concatenate(values_of(record["means"], f"{name}_runs")) / _unit_size(record, name)
+    if quantity in _COSTS:  # the interval of a few skewed runs can be vast, and may then leave the panel
+        runs = np.concatenate([quantity(point).runs for point in points_of(sweep)]) / _unit_size(sweep, quantity)
         low, high = max(low, runs.min() / 2), min(high, 1.5 * runs.max())
-    if name == "reported_share":
+    if quantity is quantities.reported_share:
         axes.set_ylim(-0.04, 1.04)
     elif 0 < 50 * low < high:
         axes.set(yscale="log", ylim=(low / 1.4, 1.4 * high))
@@ -227,22 +233,22 @@ def _set_vertical_axis(axes: Any, record: Record, name: str) -> None:
         axes.set_ylim(-0.04 * high, 1.08 * high)
 
 
-def _draw_line(axes: Any, record: Record, name: str, places: Any, line: Line) -> list[Any]:
+def _draw_line(axes: Any, sweep: SweepRecord, panel: _Panel, places: Any, line: SweepLine) -> list[Any]:
     """Draws the means, their intervals and the single runs, and returns all that it has drawn.
 
     A mean that leaves out the runs without a model gets a cross, and neither a line nor an interval, so that it does
     not seem to continue a trend.
     """
-    points = [{} if _would_mislead(record, point, name) else point for point in line.points]
-    unit_size = _unit_size(record, name)
-    estimates = [[point.get(name + end) for point in points] for end in ("_low", "", "_high")]
-    low, mean, high = np.array(estimates, dtype=float) / unit_size
-    needs_model = isinstance(name, Score) or name == sweep_table.DURATION
-    is_incomplete = np.array([needs_model and sweep_scores.lacks_models(record, point) for point in line.points])
-    is_unproved = np.array([point["epsilon_proved"] is False for point in line.points])
+    shown = [Average() if _would_mislead(sweep, point, panel) else _average_of(point, panel) for point in line.points]
+    unit_size = _unit_size(sweep, panel)
+    estimates = [(average.low, average.mean, average.high) for average in shown]
+    low, mean, high = np.array(estimates, dtype=float).T / unit_size
+    needs_model = isinstance(panel, Score) or panel is quantities.duration
+    is_incomplete = np.array([needs_model and scores.lacks_models(sweep, point) for point in line.points])
+    is_unproved = np.array([point.epsilon_proved is False for point in line.points])
     complete_mean = np.where(is_incomplete, np.nan, mean)
     order = np.argsort(places)
-    runs = [point.get(f"{name}_runs", []) for point in points]
+    runs = [average.runs for average in shown]
     colour = line.style["color"]
     dots = {"color": colour, "alpha": 0.35, "markersize": 3.5, "zorder": 1}
     bars = {"color": colour, "alpha": 0.6, "linewidth": 1, "zorder": 1}
@@ -255,19 +261,19 @@ def _draw_line(axes: Any, record: Record, name: str, places: Any, line: Line) ->
     ]
 
 
-def _caption(record: Record) -> Iterator[str]:
+def _caption(sweep: SweepRecord) -> Iterator[str]:
     """Yields what a reader must know to quote the figure. The panels can be read without it."""
-    if record["trials"] > 1:
+    if sweep.trials > 1:
         yield "Bars are approximate 95 % intervals, and dots single runs."
-    for sentence in sweep_answer.guarantee(record):
+    for sentence in captions.guarantee(sweep):
         yield sentence.replace("epsilon", "ε").replace("delta", "δ")
-    if _count_of_lines(record) > _MOST_LINES:
-        yield f"Only the first {_MOST_LINES} of {_count_of_lines(record):,} lines are drawn."
-    if errors := values_of(record["rows"], "error"):
-        yield f"{len(errors)} of {len(record['rows'])} runs could not start."
-    for entry in record["advice"]:
-        explains_cliff = entry["code"] == sweep_answer.LOST_CLUSTERS and entry["settings"]
-        if explains_cliff and not entry["settings"].keys() & record["varied"].keys():  # or else the lines show it
-            yield f"{sweep_answer.where(record, entry['points'])}, {entry['problem']}."
-    yield from sweep_answer.cautions(record)
+    if _count_of_lines(sweep) > _MOST_LINES:
+        yield f"Only the first {_MOST_LINES} of {_count_of_lines(sweep):,} lines are drawn."
+    if errors := captions.errors(sweep):
+        yield f"{len(errors)} of {len(sweep.rows)} runs could not start."
+    for entry in sweep.advice:
+        explains_cliff = entry["code"] == LOST_CLUSTERS and entry["settings"]
+        if explains_cliff and not entry["settings"].keys() & sweep.varied.keys():  # or else the lines show it
+            yield f"{captions.where(sweep.varied, entry['points'])}, {entry['problem']}."
+    yield from captions.cautions(sweep)
     yield "The simulation itself is not private."

@@ -7,8 +7,9 @@ import numpy as np
 
 from p2p_labeldp.reports import plots
 from p2p_labeldp.results.leading_score import Score
-from p2p_labeldp.sweeping.output import scores as sweep_scores
-from p2p_labeldp.sweeping.output.scores import Record
+from p2p_labeldp.sweeping.means import PointMeans
+from p2p_labeldp.sweeping.output import scores
+from p2p_labeldp.sweeping.record import SweepRecord
 
 _DASHES = (":", "-.")  # of the baselines, in their order
 _MOST_ROWS = 4  # of the strip; more lines are counted together
@@ -16,31 +17,33 @@ _ROW_HEIGHT = 0.07  # as a share of the panel
 _MARGIN = 0.1  # above and below the scores, as a share of their range; the names of the baselines stand there
 
 
-class Line(NamedTuple):
+class SweepLine(NamedTuple):
     """The ``points`` that differ only in the first setting, with their ``label`` in the legend and their ``style``."""
 
-    points: Sequence[Record]
+    points: Sequence[PointMeans]
     label: str
     style: dict[str, Any]
 
 
-def complete(axes: Any, record: Record, score: Score, places: Any, lines: Sequence[Line]) -> None:
+def complete(axes: Any, sweep: SweepRecord, score: Score, places: Any, lines: Sequence[SweepLine]) -> None:
     """Completes a panel whose means are drawn. ``places`` has the position of each value of the first setting."""
     axes.set_ylabel(f"held-out {score.printed} (1 is perfect)")
-    low, high = _draw_baselines(axes, record, score, places, lines)
+    low, high = _draw_baselines(axes, sweep, score, places, lines)
     drawn = [value for value in (low, high, *axes.dataLim.intervaly) if np.isfinite(value)]
     margin = _MARGIN * (np.ptp(drawn) or 1)
     bottom, top = min(drawn) - margin, max(drawn) + margin
     axes.set_ylim(bottom, top)
     axes.set_yticks([tick for tick in axes.get_yticks() if max(0, bottom) - 1e-9 <= tick <= min(1, top) + 1e-9])
-    _draw_missing_runs(axes, record, score, places, lines)
+    _draw_missing_runs(axes, sweep, score, places, lines)
 
 
-def _draw_baselines(axes: Any, record: Record, score: Score, places: Any, lines: Sequence[Line]) -> tuple[float, float]:
+def _draw_baselines(
+    axes: Any, sweep: SweepRecord, score: Score, places: Any, lines: Sequence[SweepLine]
+) -> tuple[float, float]:
     """Draws and names both baselines, and returns their least and their largest value."""
     levels = {}
-    for name, dashes in zip(sweep_scores.baselines(lines[0].points[0], score), _DASHES, strict=True):
-        by_values = {_baseline_along(record, line, score, name): line for line in lines}
+    for name, dashes in zip(scores.baselines(lines[0].points[0], score), _DASHES, strict=True):
+        by_values = {_baseline_along(sweep, line, score, name): line for line in lines}
         by_values.pop((None,) * len(places), None)  # no run of that line could start
         for values, line in by_values.items():  # a baseline that differs between the lines has the colour of each
             colour = line.style["color"] if len(by_values) > 1 else plots.LOCAL
@@ -53,9 +56,9 @@ def _draw_baselines(axes: Any, record: Record, score: Score, places: Any, lines:
     return min(all_values), max(all_values)
 
 
-def _baseline_along(record: Record, line: Line, score: Score, name: str) -> tuple[float | None, ...]:
+def _baseline_along(sweep: SweepRecord, line: SweepLine, score: Score, name: str) -> tuple[float | None, ...]:
     return tuple(
-        None if sweep_scores.is_misleading(record, point, score) else sweep_scores.baselines(point, score)[name]
+        None if scores.is_misleading(sweep, point, score) else scores.baselines(point, score)[name]
         for point in line.points
     )
 
@@ -63,14 +66,14 @@ def _baseline_along(record: Record, line: Line, score: Score, name: str) -> tupl
 def _draw_baseline(
     axes: Any, places: Any, values: Sequence[float | None], style: dict[str, Any], *, is_joined: bool
 ) -> None:
-    scores = np.array(values, dtype=float)
+    heights = np.array(values, dtype=float)
     if len(set(values) - {None}) == 1:
-        axes.axhline(np.nanmax(scores), **style)
+        axes.axhline(np.nanmax(heights), **style)
     elif is_joined:
         order = np.argsort(places)
-        axes.plot(places[order], scores[order], **style)
+        axes.plot(places[order], heights[order], **style)
     else:
-        axes.hlines(scores, places - 0.4, places + 0.4, **style)
+        axes.hlines(heights, places - 0.4, places + 0.4, **style)
 
 
 def _name_baselines(axes: Any, levels: dict[str, list[tuple[float, float]]]) -> None:
@@ -84,10 +87,10 @@ def _name_baselines(axes: Any, levels: dict[str, list[tuple[float, float]]]) -> 
         axes.annotate(name, (0, value), (4, offset), va=side, color=plots.LOCAL, zorder=1.5, **text)
 
 
-def _draw_missing_runs(axes: Any, record: Record, score: Score, places: Any, lines: Sequence[Line]) -> None:
+def _draw_missing_runs(axes: Any, sweep: SweepRecord, score: Score, places: Any, lines: Sequence[SweepLine]) -> None:
     """Adds a strip below the scores, with a row for each line in which any run lacks the score."""
-    trials = record["trials"]
-    missing = np.array([[trials - sweep_scores.runs_with(point, score) for point in line.points] for line in lines])
+    trials = sweep.trials
+    missing = np.array([[trials - scores.runs_with(point, score) for point in line.points] for line in lines])
     rows = [(counts, line.style["color"]) for counts, line in zip(missing, lines, strict=True) if counts.any()]
     if not rows:
         return
@@ -108,8 +111,8 @@ def _draw_missing_runs(axes: Any, record: Record, score: Score, places: Any, lin
             axes.text(place, height - (number + 0.7) * _ROW_HEIGHT, text, color=colour, weight=weight, **cell)
 
 
-def _heading(score: Score, lines: Sequence[Line]) -> str:
+def _heading(score: Score, lines: Sequence[SweepLine]) -> str:
     points = [point for line in lines for point in line.points]
-    if all(sweep_scores.runs_with(point, score) == sweep_scores.models(point) for point in points):
+    if all(scores.runs_with(point, score) == scores.models(point) for point in points):
         return "failed runs (no model)"
     return f"runs without an {score.printed}"

@@ -14,8 +14,8 @@ from p2p_labeldp.config.grid import Grid
 from p2p_labeldp.config.origins import KEYS, changed, value_of
 from p2p_labeldp.config.saved_sweeps import SAVED, SETTINGS, TABLE
 from p2p_labeldp.results import output_files
-from p2p_labeldp.sweeping.computing.plan import Plan
-from p2p_labeldp.sweeping.output.printed_answer import NOT_PRIVATE
+from p2p_labeldp.sweeping.computing.plan import SweepPlan
+from p2p_labeldp.sweeping.record import NOT_PRIVATE
 from p2p_labeldp.user_io.wording import printable
 
 _TITLE = "The settings of a sweep"
@@ -29,7 +29,7 @@ _ALWAYS_LISTED = ("data.test_share", CLUSTERS.key, "mechanism.kind", EPSILON.key
 """The keys that a reader needs even if they have their defaults."""
 
 
-def description(plan: Plan, command: str) -> str:
+def description(plan: SweepPlan, command: str) -> str:
     """Returns the paragraph of a sweep. A Python call has no ``command``."""
     grid = plan.grid
     seeds = dict.fromkeys([grid.seeds[0], grid.seeds[-1]])

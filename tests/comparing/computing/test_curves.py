@@ -12,10 +12,8 @@ from matplotlib.figure import Figure
 from sklearn.datasets import load_iris, make_classification
 
 from p2p_labeldp import ConfigurationError, compare, simulate
-from p2p_labeldp.cli.compare import table_of
-from p2p_labeldp.comparing import curves_result, plain
-from p2p_labeldp.comparing.output import printed_curves as curves_table
-from p2p_labeldp.comparing.output import printed_tables as comparison_table
+from p2p_labeldp.comparing.output import printed_answer, printed_curves
+from p2p_labeldp.comparing.output.result_files import table_of
 from p2p_labeldp.experiment import fitted_clusters, training
 from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.terminal import layout
@@ -105,7 +103,7 @@ def test_a_rare_class_gets_only_the_auc_and_its_mean_says_how_many_trials_it_has
     assert [axes.get_ylabel() for axes in figure.axes if axes.axison] == ["held-out AUC"]
     references = {line.get_label(): line.get_ydata()[0] for line in figure.axes[0].lines[-2:]}
     assert references == {"without privacy": points_of(found, "none")[0].auc, "guessing": 0.5}
-    verbose = layout.as_text(comparison_table.compared(plain(comparison), title="t", verbose=True), width=200)
+    verbose = layout.as_text(printed_answer.sections(comparison, title="t", verbose=True), width=200)
     for text in (words_in(figure), repr(found), comparison._repr_html_(), verbose):
         assert f"{comparison.auc_trials} of the 5 trials" in text
         assert ("best constant" if text is verbose else "guessing") in text  # that table also has the accuracy
@@ -160,17 +158,18 @@ def test_a_users_text_is_no_formula_and_no_markup(curves):
 
 
 def test_the_answer_for_a_hundred_epsilons_fits_one_screen(curves):
-    record = curves_result.plain(curves)
     epsilons = [number / 7 for number in range(1, 101)]
-    last = record["comparisons"][-1]
+    last = curves.comparisons[-1]
     signs = [{"low": 0.1, "high": 0.2}, {"low": -0.2, "high": -0.1}, {"low": -0.1, "high": 0.1}]
-    record["comparisons"] = [
-        last | {"epsilon": epsilon, "against_flipping": last["against_flipping"] | signs[number % 3]}
+    differences = [replace(last.against_flipping, **sign) for sign in signs]
+    comparisons = [
+        replace(last, epsilon=epsilon, against_flipping=differences[number % 3])
         for number, epsilon in enumerate(epsilons)
     ]
-    points = [point for point in record["points"] if point["epsilon"] == 2]
-    record |= {"epsilons": epsilons, "points": [point | {"epsilon": one} for one in epsilons for point in points]}
-    lines = layout.as_text(curves_table.sections(record), width=80).splitlines()
+    at_two = [point for point in curves.points if point.epsilon == 2]
+    points = [replace(point, epsilon=epsilon) for epsilon in epsilons for point in at_two]
+    many = replace(curves, comparisons=comparisons, points=points)
+    lines = layout.as_text(printed_curves.sections(many), width=80).splitlines()
     assert len(lines) <= 21
     assert max(map(len, lines)) <= 80
     said = " ".join(" ".join(lines).split())

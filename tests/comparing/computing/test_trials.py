@@ -12,7 +12,7 @@ from p2p_labeldp import comparing, config, experiment
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian
 from p2p_labeldp.comparing.computing import methods
 from p2p_labeldp.comparing.computing.one_trial import _trainer_rng
-from p2p_labeldp.comparing.output import printed_tables as comparison_table
+from p2p_labeldp.comparing.output import printed_answer
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy.unused_functions import measured
 from p2p_labeldp.mechanisms.staged_rr import TwoStageRR
@@ -62,7 +62,7 @@ def test_flipping_alone_gets_a_stronger_fit_than_its_row():
     record = comparing.plain(found)
     assert [row["key"] for row in record["rows"]] == list(rows)
     for verbose in (False, True):
-        text = layout.as_text(comparison_table.compared(record, title="", verbose=verbose), width=200)
+        text = layout.as_text(printed_answer.sections(found, title="", verbose=verbose), width=200)
         assert re.search(rf"flipping alone, best fit +{flipped:.3f} ", text)
 
 

@@ -9,8 +9,7 @@ from support import depth
 from p2p_labeldp import config, measure
 from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import one_size
-from p2p_labeldp.measuring.output import printed_answer as short_answer
-from p2p_labeldp.measuring.output import printed_tables
+from p2p_labeldp.measuring.output import printed_answer
 from p2p_labeldp.measuring.row import to_line
 from p2p_labeldp.reports.terminal.layout import TextTable
 
@@ -29,7 +28,9 @@ def row_of(size, flip, data="breast-cancer", leaving=0.0):
 @example(size=3, flip=0.1, other={"data": "iris"})
 def test_no_printed_table_gives_more_adversaries_a_smaller_epsilon(size, flip, other):
     rows = [row_of(size, flip, **other)]
-    sections = short_answer.sections(rows, resamples=True) + printed_tables.sections(rows, resamples=True, verbose=True)
+    sections = printed_answer.sections(rows, resamples=True) + printed_answer.in_full(
+        rows, resamples=True, verbose=True
+    )
     compared = []
     for table in (part for section in sections for part in section.parts if isinstance(part, TextTable)):
         cells = zip(table.headings, table.rows[0], strict=True)
@@ -46,8 +47,8 @@ def test_no_printed_table_gives_more_adversaries_a_smaller_epsilon(size, flip, o
 def test_the_pair_at_the_larger_delta_keeps_its_keys_and_is_only_in_the_verbose_tables():
     row = row_of(100, 0.1)
     assert row.mate_epsilon < row.epsilon < row.colluder_epsilon == pytest.approx(2.1861, abs=1e-4)
-    assert "larger delta" not in printed_tables.text([row], resamples=True)
-    assert "larger delta" in str(printed_tables.sections([row], resamples=True, verbose=True))
+    assert "larger delta" not in printed_answer.text([row], resamples=True)
+    assert "larger delta" in str(printed_answer.in_full([row], resamples=True, verbose=True))
 
 
 @pytest.mark.slow

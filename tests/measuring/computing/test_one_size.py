@@ -11,7 +11,7 @@ from p2p_labeldp.config import config_hash
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.measuring import MeasureSettings, measure, planned_flip
-from p2p_labeldp.measuring.output import printed_tables
+from p2p_labeldp.measuring.output import printed_answer
 from p2p_labeldp.measuring.row import from_line, to_line
 
 
@@ -144,7 +144,7 @@ def test_impossible_measurements_are_refused_when_created(overrides, rest, field
 def test_a_missing_accuracy_comes_with_its_reason(setting, reason):
     row = measure(asked(FIXED, setting, trials=100), 8)
     assert row.accuracy is None
-    assert f"size 8: no accuracy: {reason}" in printed_tables.text([row], resamples=True)
+    assert f"size 8: no accuracy: {reason}" in printed_answer.text([row], resamples=True)
 
 
 @pytest.mark.medium

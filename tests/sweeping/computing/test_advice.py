@@ -12,7 +12,7 @@ from p2p_labeldp import sweep
 from p2p_labeldp.cli import main
 from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS
 from p2p_labeldp.sweeping.computing import one_run
-from p2p_labeldp.sweeping.output import printed_answer as sweep_answer
+from p2p_labeldp.sweeping.output import captions
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant", "without_figure_files")
 
@@ -152,7 +152,7 @@ def test_the_points_are_named_or_counted(chosen, words):
     varied = {"a": [1, 2, 3, 4, 5, 6], "b": ["x", "y"]}
     points = [{"a": a, "b": b} for a in varied["a"] for b in varied["b"]]
     some = [point for point in points if chosen(*point.values())]
-    assert sweep_answer.where({"varied": varied, "means": points}, some) == words
+    assert captions.where(varied, some) == words
 
 
 @pytest.mark.medium

@@ -8,8 +8,9 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.config.origins import KEYS
-from p2p_labeldp.sweeping import row as columns
-from p2p_labeldp.sweeping.output.setting_labels import figure_name_of, name_of
+from p2p_labeldp.sweeping import row
+from p2p_labeldp.sweeping.computing.setting_names import name_of
+from p2p_labeldp.sweeping.output.setting_labels import figure_name_of
 from p2p_labeldp.sweeping.result import Sweep
 
 LEAVING = "conditions.leaving"
@@ -23,7 +24,7 @@ RARE = GOOD | {"accuracy_majority": 0.95}
 def sweep_of(varied, *points, method=None):
     """Returns a sweep whose points have these runs."""
     rows = [
-        columns.row(dict(zip(varied, values, strict=True)), figures, seed=seed, error=None)
+        row.of_run(dict(zip(varied, values, strict=True)), figures, seed=seed, error=None)
         for values, runs in zip(itertools.product(*varied.values()), points, strict=True)
         for seed, figures in enumerate(runs)
     ]
