@@ -1,9 +1,9 @@
-"""Whether the recipe of docs/guide/python.md gives true probabilities from a user's own model.
+"""Whether examples/true_probabilities.py gives true probabilities from a user's own model.
 
     python benchmarks/own_probabilities.py [--rows 800000] [--seed 0]
 
 ad_impressions.py invents the table, and epsilon is 1. Every model has its usual loss. Its output q is used as it is,
-with the shortcut (q - f) / (1 - 2f) cut off at 0.001, and with the guide's curve. Each cell has the observed
+with the shortcut (q - f) / (1 - 2f) cut off at 0.001, and with the example's curve. Each cell has the observed
 conversions of 200,000 new rows divided by the expected ones, and then the log loss. The AUC is that of the curve.
 """
 

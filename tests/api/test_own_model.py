@@ -1,15 +1,16 @@
 """The errors about a model of one's own point to a recipe, which works on tables with texts and gaps."""
 
+import re
 from functools import partial
-from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
+from sklearn.ensemble import RandomForestClassifier
 from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import OneHotEncoder
-from support.manual.markdown import parse_blocks
+from support.manual.pages import read_page
 
 from p2p_labeldp import ConfigurationError, LabelDPClassifier, compare, release_labels, simulate
 
@@ -46,15 +47,13 @@ TABLES = {
 }
 
 
-def follow_recipe(X, y):
-    """Runs the guide's example with seeds on another table, and returns its variables."""
-    section = (Path(__file__).parents[2] / GUIDE).read_text("utf-8").partition("\n### Your own model\n")[2]
-    imports, _table, steps = parse_blocks(section)[0].code.split("\n\n")
-    names = {"X": X, "y": y}
-    exec(imports, names)
+@pytest.fixture
+def example():
+    """The names of the program that the guide quotes, with seeds."""
+    names = {"__name__": "example"}
+    exec(read_page("examples/own_model.py"), names)
     for name in ("LabelDPClassifier", "RandomForestClassifier", "train_test_split"):
         names[name] = partial(names[name], random_state=0)
-    exec(steps, names)
     return names
 
 
@@ -64,20 +63,32 @@ def test_each_error_is_one_line_that_points_to_the_recipe(attempt):
         ATTEMPTS[attempt]()
 
 
+def test_the_example_prints_its_accuracy(example, capsys):
+    example["main"]()
+    printed = re.fullmatch(r"The accuracy on 143 test rows is (.*)\.\n", capsys.readouterr().out)
+    assert float(printed[1]) > 0.85
+
+
 @pytest.mark.parametrize("table", TABLES)
-def test_the_recipe_trains_a_model_that_reads_the_rows(table):
-    assert follow_recipe(TABLES[table], Y)["model"].score(TABLES[table], Y) > 0.9
+def test_the_recipe_trains_a_model_that_reads_the_rows(table, example):
+    assert example["train"](TABLES[table], Y).score(TABLES[table], Y) > 0.9
 
 
-def test_new_rows_can_have_new_texts_and_gaps():
-    model = follow_recipe(FRAME, Y)["model"]
+def test_the_encoded_features_are_named_after_their_columns(example):
+    """Warnings and notes show these names."""
+    names = example["new_encoder"]().fit_transform(FRAME).columns
+    assert {"simpleimputer__score", "remainder__job_cook"} <= set(names)
+
+
+def test_new_rows_can_have_new_texts_and_gaps(example):
+    model = example["train"](FRAME, Y)
     assert model.predict(FRAME.assign(job="pilot", site=np.nan)).shape == Y.shape
 
 
-def test_the_encoder_also_serves_released_labels_and_the_predictions_of_a_run():
+def test_the_encoder_also_serves_released_labels_and_the_predictions_of_a_run(example):
     y = LABELS[3]
-    names = follow_recipe(FRAME, y)
-    assert release_labels(names["encoder"].fit_transform(FRAME), y).y.shape == y.shape
+    encoder, forest = example["new_encoder"](), RandomForestClassifier(min_samples_leaf=5, random_state=0)
+    assert release_labels(encoder.fit_transform(FRAME), y).y.shape == y.shape
     run = simulate(FRAME, y, labels="as given", seed=0)
-    model = make_pipeline(names["encoder"], names["forest"]).fit(FRAME, run.predict(FRAME))
+    model = make_pipeline(encoder, forest).fit(FRAME, run.predict(FRAME))
     assert model.score(FRAME, y) > 0.9

@@ -1,33 +1,47 @@
-"""The guide's recipe turns the output of one's own model into probabilities of the true label.
+"""``examples/true_probabilities.py`` turns the output of one's own model into probabilities of the true label.
 
 All draws are seeded. Over other seeds, observed/expected has a standard deviation of up to about 0.07, so a bound of
 0.25 would fail less than once in 200 times.
 """
 
+import re
 from functools import partial
 
 import numpy as np
 import pytest
 from sklearn.metrics import log_loss
-from support.manual.markdown import parse_blocks
 from support.manual.pages import read_page
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")]
 
 
-def follow_recipe(*changes, seed=0):
-    """Runs the guide's example with seeds, after replacing some of its words, and returns its variables."""
-    section = read_page("docs/guide/python.md").partition("\n### True probabilities from your own model\n")[2]
-    imports, _, steps = parse_blocks(section)[0].code.partition("\n\n")
+def load_example(*changes, seed=0):
+    """Returns the names of the example, with seeds, after replacing some words of its code."""
+    code = read_page("examples/true_probabilities.py").partition('\n"""\n')[2]  # the docstring names the changes too
     for old, new in changes:
-        assert old in steps
-        steps = steps.replace(old, new)
-    names = {}
-    exec(imports, names)
+        assert old in code
+        code = code.replace(old, new)
+    names = {"__name__": "example"}
+    exec(code, names)
     for name in ("release_labels", "train_test_split"):
         names[name] = partial(names[name], random_state=seed)
-    exec(steps, names)
     return names
+
+
+def follow_recipe(*changes):
+    """Takes the steps of the example's ``main``, and returns its variables."""
+    example = load_example(*changes)
+    X, X_new, y, y_new = example["train_test_split"](*example["invent_impressions"]())
+    uncorrected, probabilities = example["predict"](X, y, X_new)
+    return {"X_new": X_new, "y_new": y_new, "uncorrected": uncorrected, "probabilities": probabilities}
+
+
+def test_the_example_prints_the_observed_and_the_expected_conversions(capsys):
+    load_example()["main"]()
+    rows, observed, uncorrected, corrected = map(int, re.findall(r"\d+", capsys.readouterr().out))
+    assert rows == 20_000
+    assert observed / uncorrected < 0.7
+    assert observed / corrected == pytest.approx(1, abs=0.25)
 
 
 def test_the_recipe_expects_as_many_conversions_as_occur():
@@ -35,8 +49,7 @@ def test_the_recipe_expects_as_many_conversions_as_occur():
     truth, probabilities = names["y_new"], names["probabilities"]
     assert truth.sum() / probabilities.sum() == pytest.approx(1, abs=0.25)
     assert log_loss(truth, probabilities) < log_loss(truth, np.full(len(truth), truth.mean()))
-    uncorrected = names["models"][0].predict_proba(names["X_new"])[:, 1]
-    assert truth.sum() / uncorrected.sum() < 0.7
+    assert truth.sum() / names["uncorrected"].sum() < 0.7
 
 
 def test_the_same_lines_serve_randomized_response():
