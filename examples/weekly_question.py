@@ -6,7 +6,8 @@
 about a minute: Ada restarts her computer in the first, misses the end of the second, and answers the third.
 
 All keys are in a temporary folder, so that you can run the program again. A real application keeps its folder for good,
-because the record of released answers lies beside its key. docs/guide/python.md explains the rules that it follows.
+because the record of released answers lies beside its key. docs/optional/repeated-questions.md explains the rules that
+it follows.
 """
 
 import asyncio

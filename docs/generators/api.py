@@ -23,10 +23,14 @@ names, also in `settings`. A number of low precision means the decimal that it p
 One value can stand for a list of sizes, colluders or contacts, but give `classes` as a list. An argument that has no
 effect gets a `UserWarning` with its name, and so do a column that the model does not use and rows without a label.
 
-The results of `simulate`, `open_round` and `federate` have the method `as_classifier()`. It returns a
-`SavedClassifier`, as `load_model` does, whose classes are sorted and have the type of `y`. All these models find the
-columns of a frame by their names, and those of an array by their order in the training table. Their `score` leaves out
-rows without a label, with a warning, and refuses labels of which none is a class.
+The note on [columns that the clusters mix](../guide/tables.md#columns-that-the-clusters-mix) is not a warning. It goes
+once to the logger `p2p_labeldp.experiment.mixed_columns`, which prints it unless you raise its level to `ERROR`.
+
+The results of `simulate`, `open_round` and `federate` keep the order of your `classes`, but other libraries assume
+sorted ones. So these results have the method `as_classifier()`. It returns a `SavedClassifier`, as `load_model` does,
+whose classes are sorted and have the type of `y`. All these models find the columns of a frame by their names, and
+those of an array by their order in the training table. Their `score` leaves out rows without a label, with a warning,
+and refuses labels of which none is a class.
 """
 DOCSTRINGS = """\
 Each has a docstring with all arguments and a tested example, which you can read with Python's `help` or in the site

@@ -59,7 +59,15 @@ the same name, such as `cluster_size`. An option or argument replaces the value 
 
 {common}
 In `learner`, `manifest create` and `open_round`, the number of peers is the number that the learner waits for
-(`exchange.quorum`). In `measure` and `audit`, it is the number of real peers in one round.
+(`exchange.quorum`). In `measure` and `audit`, it is the number of real peers in one round. In `release_labels`, the
+argument `peers` is no number, but has the ids of the labels' owners.
+
+If you give a function a common setting that has no effect in it, the error says what to write instead.
+`flip_probability`, `message_loss` and `random_state` are other names of the arguments `flip`, `loss` and `seed`.
+
+The argument `settings` sets any other key. Its sections can be nested, as they come from a TOML or YAML file. So
+`settings={{"data": {{"leave_out": ["name"]}}}}` means the same as `settings={{"data.leave_out": ["name"]}}`. That key
+leaves out columns of a data frame as well as those of a file.
 
 ## If two values meet
 
@@ -103,6 +111,25 @@ applies, and a warning says so. These are the directions:
 `load` cannot know whether a seed will follow, so it protects every table in this way. But it takes the later of two
 overrides, and lets a flip probability and an ε replace each other, with a warning. All other runs keep the order
 above, and warn of a column that is no longer hidden. A seeded run saves its name, so that a private repeat hides it.
+
+### Default arguments in Python
+
+In `simulate` and `compare`, the arguments `epsilon`, `minimum_size`, `tolerated_loss`, `test_size` and `model` apply
+even if you leave them out. Their defaults then replace the values of a configuration. The default `epsilon` of 1 also
+replaces a configuration's flip probability. If a value of your own file or a bundled flip probability is replaced, a
+warning says what to pass to keep it.
+
+These values are kept:
+
+- **A saved run** keeps all its values, except for a flip probability in `compare`.
+- **An ε below 1 in your own file** is never replaced by the default.
+- **A flip probability in your own file** is kept if it protects at least as well as ε = 1. To decide that, `simulate`
+  calculates the flip probability that each cluster needs for ε = 1. It keeps yours if no cluster needs a larger one.
+- **[Every other value that protects more](#in-a-private-release)** than the default is kept by `simulate`,
+  unless you give a seed.
+
+`compare` runs all mechanisms at the same ε, so it cannot use a flip probability. If the configuration has one, it
+warns and compares at ε = 1.
 """
 
 

@@ -27,6 +27,7 @@ NAVIGATION = {
     "Optional parts": [
         "docs/optional/mechanisms",
         "docs/optional/masked-sums",
+        "docs/optional/repeated-questions",
         "docs/optional/sites",
         "docs/optional/updates",
         "docs/optional/updates-in-depth",
@@ -38,7 +39,6 @@ NAVIGATION = {
         "docs/reference/commands",
         "docs/reference/configuration",
         "docs/reference/api",
-        "docs/reference/python-details",
         "docs/reference/simulation-details",
         "docs/reference/reading-tables",
         "docs/reference/files",

@@ -197,7 +197,12 @@ def release_labels(
     The result keeps the order of the rows, so that order must not depend on the labels. The function issues a
     ``PrivacyWarning`` if the rows seem to be sorted by their label, if a column of ``X`` or the ``groups`` reveal the
     label, or if rows are equal and ``peers`` does not show that they belong to different people. It also warns of
-    a weak epsilon or a large delta, as the command ``run`` does. All this happens before the release.
+    an epsilon above 3, and of the large delta of a cluster below 20 rows, as the command ``run`` does. All this happens
+    before the release.
+
+    These checks can miss a leak. They find rows that are obviously sorted, but not other orders that depend on the
+    label, such as classes that alternate. The columns of a sparse ``X`` are not checked. And a group that can almost be
+    reproduced from ``X`` looks like an ordinary cluster, and gets no warning.
 
     Args:
         X: Public features, shape (n, d), an array or a frame.

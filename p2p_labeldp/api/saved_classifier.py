@@ -33,6 +33,8 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
     ``feature_names_in_``, or all columns of the training table without the label, in their order. A frame can also have
     the encoded features, as the run's ``noisy.csv`` does.
 
+    The library MAPIE accepts only the columns that the model uses, so give it ``table[model.feature_names_in_]``.
+
     Example:
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import federate, load_model

@@ -38,7 +38,7 @@ MINIMUM_BLOCKS = {
     "README.md": 2,
     "docs/guide/deploy.md": 1,
     "docs/guide/measure.md": 6,
-    "docs/guide/people.md": 3,
+    "docs/guide/people.md": 2,
     "docs/guide/python.md": 5,
     "docs/guide/simulate.md": 6,
     "docs/guide/tutorial.md": 11,
@@ -47,6 +47,7 @@ MINIMUM_BLOCKS = {
     "docs/optional/masked-sums.md": 3,
     "docs/optional/mechanisms.md": 4,
     "docs/optional/nodes.md": 3,
+    "docs/optional/repeated-questions.md": 1,
     "docs/optional/sites.md": 1,
     "docs/optional/updates.md": 4,
     "docs/optional/updates-in-depth.md": 5,
@@ -54,7 +55,7 @@ MINIMUM_BLOCKS = {
     "docs/reference/files.md": 3,
     "docs/reference/operations.md": 1,
     "docs/reference/proof.md": 1,
-    "docs/reference/python-details.md": 1,
+    "docs/reference/simulation-details.md": 2,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
 listed."""
