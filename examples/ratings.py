@@ -27,7 +27,10 @@ def expected_ratings(folder: Path, new_rows: pd.DataFrame) -> np.ndarray:
 
 
 def mean_with_margin(result: dict[str, Any], reports: pd.DataFrame) -> tuple[float, float]:
-    """Returns the mean rating and its 95 % margin, from the contents of `result.json` and `noisy.csv`."""
+    """Returns the mean rating and its 95 % margin, from the contents of `result.json` and `noisy.csv`.
+
+    The `label` of a report is no rating, but an index into the classes, whose ratings are `values`.
+    """
     values = np.array([float(share["label"]) for share in result["shares"]])
     clusters = pd.DataFrame(result["clusters"]).assign(pool=result["pools"]).set_index("id").loc[reports["cluster"]]
 

@@ -135,7 +135,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
         adversary: ``malicious`` or ``curious`` for the flips that a real round with this ``tolerated_loss`` would need.
-            By default a real round tolerates 0.25, so give that too.
+            By default a real round tolerates 0.25, so give that too. These flips allow for dropouts, but nobody drops
+            out in a fit, so the accountant's epsilon can be a little below ``epsilon``.
         rule: The threat model, in place of ``adversary``; see ``release_labels``.
 
     After ``fit``: ``classes_``, ``estimator_``, ``labels_`` (as released), ``clusters_``, ``flip_probability_``,

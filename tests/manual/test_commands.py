@@ -55,7 +55,7 @@ MINIMUM_BLOCKS = {
     "docs/reference/files.md": 3,
     "docs/reference/operations.md": 1,
     "docs/reference/proof.md": 1,
-    "docs/reference/simulation-details.md": 2,
+    "docs/reference/simulation-details.md": 3,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
 listed."""

@@ -12,6 +12,7 @@ from support.manual.markdown import (
 from support.manual.pages import DOCUMENTS, FOLDER_READMES, ROOT, read_page
 
 RELEASED_LINKS = {
+    "docs/guide/come-and-go.md": ("choose-exchangemail",),
     "docs/guide/deploy.md": (
         "a-learner-without-labels",
         "choose-the-adversary",
@@ -24,9 +25,15 @@ RELEASED_LINKS = {
     "docs/guide/guarantees.md": ("how-far-you-must-trust-the-learner", "what-is-not-protected"),
     "docs/guide/measure.md": ("measure-the-real-peers",),
     "docs/guide/people.md": ("step-2-enrol-the-peers",),
-    "docs/guide/python.md": ("texts-and-images",),
+    "docs/guide/python.md": ("texts-and-images", "your-own-model"),
     "docs/guide/simulate.md": ("how-many-processes-fit", "the-clock-of-a-local-run"),
-    "docs/guide/tables.md": ("answer-questions", "choose-how-the-model-is-trained", "held-out-rows"),
+    "docs/guide/tables.md": (
+        "answer-questions",
+        "choose-how-the-model-is-trained",
+        "choose-the-size-of-the-clusters",
+        "held-out-rows",
+        "ratings-and-other-numbers",
+    ),
     "docs/optional/masked-sums.md": ("how-many-malicious-peers-are-tolerated", "who-sees-what"),
     "docs/optional/mechanisms.md": ("overview", "resampling-or-a-shuffler"),
     "docs/optional/sites.md": (),
