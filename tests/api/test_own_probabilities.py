@@ -75,7 +75,7 @@ def test_the_recipe_for_each_class_serves_more_classes():
 
 def test_unequal_groups_leave_the_risks_of_small_groups_too_high():
     small_and_large = "np.where(places < 30_000, places // 20, 10_000 + places // 500)"
-    names = follow_recipe(("places * (len(X) // 100) // len(X)", small_and_large))
+    names = follow_recipe(("places * (len(rows) // 100) // len(rows)", small_and_large))
     in_small = (names["X_new"]["campaign"] < 15).to_numpy()
     assert names["y_new"][in_small].sum() / names["probabilities"][in_small].sum() < 0.85
     assert names["y_new"].sum() / names["probabilities"].sum() == pytest.approx(1, abs=0.25)
