@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
+class CommonSetting:
     """A setting: its ``name`` as an argument, the ``key`` that it sets, and a longer name that means the same."""
 
     name: str
@@ -31,15 +31,15 @@ class Setting:
         return ["--" + name.replace("_", "-") for name in self.names]
 
 
-PEERS = Setting("peers", "data.peers")
-QUORUM = Setting("peers", "exchange.quorum")
+PEERS = CommonSetting("peers", "data.peers")
+QUORUM = CommonSetting("peers", "exchange.quorum")
 """A real learner has no rows that become peers, so there the same word is the number of peers that it waits for."""
-CLUSTERS = Setting("clusters", "clusters.count")
-CLUSTER_SIZE = Setting("cluster_size", "clusters.size")
-EPSILON = Setting("epsilon", "mechanism.target_epsilon")
-FLIP = Setting("flip", "mechanism.flip_probability", long_name="flip_probability")
-ADVERSARY = Setting("adversary", "exchange.adversary")
-MODEL = Setting("model", "learner.model")
-LOSS = Setting("loss", "conditions.message_loss", long_name="message_loss")
+CLUSTERS = CommonSetting("clusters", "clusters.count")
+CLUSTER_SIZE = CommonSetting("cluster_size", "clusters.size")
+EPSILON = CommonSetting("epsilon", "mechanism.target_epsilon")
+FLIP = CommonSetting("flip", "mechanism.flip_probability", long_name="flip_probability")
+ADVERSARY = CommonSetting("adversary", "exchange.adversary")
+MODEL = CommonSetting("model", "learner.model")
+LOSS = CommonSetting("loss", "conditions.message_loss", long_name="message_loss")
 
-SETTINGS: tuple[Setting, ...] = (PEERS, CLUSTERS, CLUSTER_SIZE, EPSILON, FLIP, ADVERSARY, MODEL, LOSS)
+SETTINGS: tuple[CommonSetting, ...] = (PEERS, CLUSTERS, CLUSTER_SIZE, EPSILON, FLIP, ADVERSARY, MODEL, LOSS)

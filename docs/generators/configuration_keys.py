@@ -16,7 +16,7 @@ import msgspec
 from generators import docstrings
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import Config, Section, uses
-from p2p_labeldp.config.directions import DIRECTIONS, Direction
+from p2p_labeldp.config.directions import DIRECTIONS, ProtectionDirection
 from p2p_labeldp.config.fields import OneOf, Real, Rule, Whole, fields
 from p2p_labeldp.config.scopes import SCOPES, Scope
 
@@ -134,17 +134,20 @@ warns and compares at ε = 1.
 
 
 _DIRECTIONS = {
-    Direction.SMALLER: "a smaller value",
-    Direction.LARGER: "a larger value, or true",
-    Direction.STRONGER_ADVERSARY: "a malicious learner",
-    Direction.MORE_HIDDEN_COLUMNS: "more hidden columns",
+    ProtectionDirection.SMALLER: "a smaller value",
+    ProtectionDirection.LARGER: "a larger value, or true",
+    ProtectionDirection.STRONGER_ADVERSARY: "a malicious learner",
+    ProtectionDirection.MORE_HIDDEN_COLUMNS: "more hidden columns",
 }
 
 
 def _directions() -> str:
     """Returns the table of the keys that have a direction."""
-    keys = {direction: [f"`{key}`" for key in DIRECTIONS if DIRECTIONS[key] is direction] for direction in Direction}
-    rows = ((_DIRECTIONS[direction], ", ".join(keys[direction])) for direction in Direction)
+    keys = {
+        direction: [f"`{key}`" for key in DIRECTIONS if DIRECTIONS[key] is direction]
+        for direction in ProtectionDirection
+    }
+    rows = ((_DIRECTIONS[direction], ", ".join(keys[direction])) for direction in ProtectionDirection)
     return docstrings.table(["what protects more", "keys"], rows)
 
 

@@ -32,7 +32,7 @@ _IMPLIED = "bound: implied by other guarantees"
 _ROUNDING = 1e-12  # added to the epsilon of a chord; its rounding error is far smaller
 
 
-class Stated(Protocol):
+class StatedGuarantee(Protocol):
     """A ``Guarantee``, or its counterpart in a saved result."""
 
     @property
@@ -43,7 +43,7 @@ class Stated(Protocol):
     def delta(self) -> float: ...
 
 
-def at_learner_delta(guarantees: Sequence[Stated]) -> list[tuple[float, float]]:
+def at_learner_delta(guarantees: Sequence[StatedGuarantee]) -> list[tuple[float, float]]:
     """Returns (epsilon, delta) for each guarantee, with a delta that is at most that of the learner alone.
 
     ``guarantees`` begin with the learner alone, and then have more and more members. The returned epsilons never fall
@@ -75,7 +75,7 @@ def comparable(guarantees: Sequence[Guarantee]) -> list[Guarantee]:
     return restated
 
 
-def _epsilon_at(delta: float, guarantee: Stated, local: float) -> float:
+def _epsilon_at(delta: float, guarantee: StatedGuarantee, local: float) -> float:
     """Returns an epsilon at ``delta`` that follows from ``guarantee`` and from the ``local`` epsilon at delta 0."""
     if guarantee.delta <= delta:
         return guarantee.epsilon

@@ -21,7 +21,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
-from p2p_labeldp.user_io.unknown_arguments import Keys, KeysOfCall
+from p2p_labeldp.user_io.unknown_arguments import ConfigKeyHints, KeysOfCall
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -160,7 +160,7 @@ def knows_keys(function: Callable[P, T]) -> Callable[P, T]:
 def _keys_of(function: Callable[..., Any]) -> KeysOfCall | None:
     """Returns what finds the keys of a call for a hint; None if the function has no configuration."""
 
-    def of_call(arguments: Mapping[str, Any]) -> Keys:
+    def of_call(arguments: Mapping[str, Any]) -> ConfigKeyHints:
         from p2p_labeldp.api import argument_hints  # only after a mistake
 
         return argument_hints.keys_of(function, arguments)

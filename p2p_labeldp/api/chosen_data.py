@@ -14,7 +14,7 @@ from typing import Any, Protocol, TypeAlias
 from p2p_labeldp import config as configs
 from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
 from p2p_labeldp.config import sources
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.column_lists import LABEL, as_list
 from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
@@ -79,7 +79,7 @@ class DataArguments:
 
     def resolved(
         self,
-        changes: list[Change],
+        changes: list[ConfigChange],
         function: str,
         *,
         classes: Sequence[Any] | None = None,
@@ -89,7 +89,11 @@ class DataArguments:
         """Returns the settings of a call of ``function``, which is a name in ``ENTRY_POINTS``."""
         if self.table_file is not None:
             source = sources.of_table()
-            changes = [Change("data.csv", self.table_file, "data"), Change(LABEL, self.label, "label"), *changes]
+            changes = [
+                ConfigChange("data.csv", self.table_file, "data"),
+                ConfigChange(LABEL, self.label, "label"),
+                *changes,
+            ]
         elif hasattr(self.X, "columns") and self.y is None and self.file is None:
             raise _without_label(self.X.columns)
         elif (self.file is None) == (self.X is None) or (self.X is None) != (self.y is None):
@@ -100,12 +104,12 @@ class DataArguments:
             source = _ROWS._replace(header=tuple(map(str, getattr(self.X, "columns", ()))))
             changes = self._with_label_replaced(changes, source.header)
         if source.has_table(changes):
-            changes = [*changes, Change.of("data.classes", _names(classes), "classes")]
+            changes = [*changes, ConfigChange.of("data.classes", _names(classes), "classes")]
         elif self.X is None:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
         return resolve(source, changes, ENTRY_POINTS[function].on(engine), seed=seed)
 
-    def _with_label_replaced(self, changes: list[Change], header: Sequence[str]) -> list[Change]:
+    def _with_label_replaced(self, changes: list[ConfigChange], header: Sequence[str]) -> list[ConfigChange]:
         """The caller's own labels replace a label in ``settings``. The resolver still sees it, and hides its column."""
         labels = [change.value for change in changes if change.key == LABEL and not change.is_varied]
         if not labels:
@@ -116,7 +120,7 @@ class DataArguments:
             warn_caller([f"{problem}; if X has the column {names[0]!r}, remove it, or it is published"], UserWarning)
         elif not any(map(Rows.of_header(header).find, names)):
             self._warn_of_other_data([LABEL])
-        return [*changes, Change(LABEL, None)]
+        return [*changes, ConfigChange(LABEL, None)]
 
     def table(self, resolved: Resolved, classes: Sequence[Any] | None = None) -> UserTable | None:
         """Returns the table of the caller's rows. A table in a file is not read here."""

@@ -11,7 +11,7 @@ from typing import Any, TypeVar, get_args
 from p2p_labeldp.api.arguments import ARGUMENTS, check_numeric, dotted_settings, is_given
 from p2p_labeldp.common_settings import LOSS, SETTINGS
 from p2p_labeldp.config import Conditions, repeats, unused_keys
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.conflicts import two_values
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.origins import KEYS
@@ -46,11 +46,11 @@ def one_value(**spellings: T) -> T:
 
 def changes_of(
     settings: Mapping[str, Any] | None, conditions: Mapping[str, float] | None = None, **arguments: Any
-) -> list[Change]:
+) -> list[ConfigChange]:
     """Returns ``settings``, ``conditions`` and those of the ``arguments`` that the caller gave."""
     _refuse_estimator(arguments.get("model"))
-    changes = [Change.of(key, value) for key, value in dotted_settings(settings).items()]
-    changes += [Change.of(_KEYS[name], value, name) for name, value in arguments.items() if is_given(value)]
+    changes = [ConfigChange.of(key, value) for key, value in dotted_settings(settings).items()]
+    changes += [ConfigChange.of(_KEYS[name], value, name) for name, value in arguments.items() if is_given(value)]
     if conditions is None:
         return changes
     if not isinstance(conditions, Mapping):
@@ -60,8 +60,8 @@ def changes_of(
     for name, value in conditions.items():
         key = f"conditions.{name}"
         check_numeric(key, value, "float")
-        changes.append(Change.of(key, float(value), key))
-    without_section = [Change(key, None) for key in KEYS if key.startswith("conditions.")]
+        changes.append(ConfigChange.of(key, float(value), key))
+    without_section = [ConfigChange(key, None) for key in KEYS if key.startswith("conditions.")]
     return [*without_section, *changes]
 
 

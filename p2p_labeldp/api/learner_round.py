@@ -36,7 +36,7 @@ from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import default_count, mixed_columns, release_check, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
-from p2p_labeldp.experiment.real_round.organiser import Organiser
+from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network import key_state, options
@@ -76,7 +76,7 @@ class OpenRound:
 
     address: str
     _task: asyncio.Task[Any]
-    _organiser: Organiser = field(default_factory=Organiser, repr=False)
+    _organiser: OrganiserControl = field(default_factory=OrganiserControl, repr=False)
 
     @property
     def joined(self) -> list[str]:
@@ -206,7 +206,7 @@ async def open_round(
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
-    organiser = Organiser()
+    organiser = OrganiserControl()
     missing: asyncio.Queue[Farewell] = asyncio.Queue()
     address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
     async with listening(on_event) as tell, AsyncExitStack() as files:
@@ -295,7 +295,7 @@ class ReadyLearner:
     first_plan: Any  # before it was made to follow a stored round
     is_new: bool  # whether the state file has no round to resume
     setup: LearnerSetup
-    organiser: Organiser
+    organiser: OrganiserControl
     stopped: asyncio.Event
     out: RunDirectory | None
 

@@ -41,13 +41,13 @@ class WrongTraffic(Event, frozen=True):
 
 def were_seen(round_events: Iterable[Event]) -> bool:
     """Returns whether any peer has reported after a dummy call within its pool. Otherwise there is nothing to check."""
-    seen = _Round(round_events)
+    seen = _AuditedRound(round_events)
     return any(seen.has_made_a_dummy_call(report.peer, report.cluster) for report in seen.reports)
 
 
 def are_correct(round_events: Iterable[Event], adversary: Adversary) -> bool:
     """Returns whether the dummy calls of one seeded round, and those answers that were opened, follow the rule."""
-    seen = _Round(round_events)
+    seen = _AuditedRound(round_events)
     if seen.has_wrong_traffic or len(seen.call_lengths) > 1:
         return False
     if any(answer.label != 0 for answer in seen.answers_to_dummy_calls()):
@@ -55,7 +55,7 @@ def are_correct(round_events: Iterable[Event], adversary: Adversary) -> bool:
     return all(seen.has_called_enough(report.peer, report.cluster, adversary) for report in seen.reports)
 
 
-class _Round:
+class _AuditedRound:
     """The rosters, pools, selections, calls and reports of a round."""
 
     def __init__(self, round_events: Iterable[Event]) -> None:

@@ -42,20 +42,22 @@ def rounds_of_events(
     by_run = [labels] * len(runs) if labels is None or isinstance(labels, Mapping) else labels
     if len(by_run) != len(runs):
         raise ConfigurationError(f"{len(by_run)} given for {len(runs)} runs; give one for each run", field="labels")
-    parsed = [_Run(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, by_run, strict=True)]
+    parsed = [
+        _RunTranscript(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, by_run, strict=True)
+    ]
     if not any(run.selected or run.reports for run in parsed):
         raise ConfigurationError(
             "the events contain no requests and no accepted reports, so there is nothing to audit", field="facts"
         )
     same_rosters = all(run.rosters == parsed[0].rosters for run in parsed)
-    rows: dict[int, list[tuple[_Run, list[Name]]]] = {}
+    rows: dict[int, list[tuple[_RunTranscript, list[Name]]]] = {}
     for run in parsed:
         for _, roster in sorted(run.rosters.items()):
             rows.setdefault(len(roster), []).append((run, roster))
     return [
         Rounds(
             labels=None if labels is None else _column(group, lambda run, name, _: run.labels.get(name, UNSEEN)),
-            mates=_column(group, _Run.selected_position),
+            mates=_column(group, _RunTranscript.selected_position),
             reports=_column(group, lambda run, name, _: run.reports.get(name, UNSEEN)),
             clusters=len(group) // len(parsed) if same_rosters else 1,
             classes=classes,
@@ -64,7 +66,7 @@ def rounds_of_events(
     ]
 
 
-class _Run:
+class _RunTranscript:
     """One run's rosters, and each peer's true label, selected member and reported label."""
 
     def __init__(
@@ -118,7 +120,7 @@ def _order(name: Name) -> tuple[int, str]:
     return (name, "") if isinstance(name, int) else (0, name)
 
 
-def _column(group: Sequence[tuple[_Run, list[Name]]], value: Any) -> Array:
+def _column(group: Sequence[tuple[_RunTranscript, list[Name]]], value: Any) -> Array:
     rows = []
     for run, roster in group:
         positions = {name: i for i, name in enumerate(roster)}

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli import account_central
-from p2p_labeldp.cli.help_layout import Group, Layout
+from p2p_labeldp.cli.help_layout import CommandGroup, Layout
 from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
@@ -100,7 +100,7 @@ Radius = Annotated[
 MaxRadius = Annotated[float, typer.Option("--max-radius", metavar="R", help="Larger norms are clipped to this.")]
 
 
-class _Mechanisms(Group):
+class _Mechanisms(CommandGroup):
     """The command ``account``, whose subcommand is ``resampling`` unless another one is named."""
 
     layout = Layout(common="resampling masked-counts federated" if _HAS_OPTIONAL_PARTS else "resampling masked-counts")

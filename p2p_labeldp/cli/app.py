@@ -19,7 +19,7 @@ from typer.core import TyperCommand
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import library
 from p2p_labeldp.cli import short_help, typer_threads
-from p2p_labeldp.cli.help_layout import Group, Layout
+from p2p_labeldp.cli.help_layout import CommandGroup, Layout
 from p2p_labeldp.cli.options import one_letter, paths, repeated
 from p2p_labeldp.cli.output import streams
 from p2p_labeldp.common_settings import SETTINGS
@@ -118,7 +118,7 @@ _STORAGE_HINT = (
 )
 
 
-class _Grouped(Group):
+class _Grouped(CommandGroup):
     """The program, whose help lists the commands under headings."""
 
     layout = Layout(common="run sweep measure deploy compare plan report learner peer")

@@ -103,7 +103,9 @@ def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | Non
         split = experiment.split_of(config, seed=source.seed, data_directory=data_dir)
         features = split.train_features
         seed = experiment.PUBLIC_SEED if source.seed is None else source.seed
-        of_size = division.of_given_size(config, rows=len(features), origin=division.Peers.SIMULATED, seed=source.seed)
+        of_size = division.of_given_size(
+            config, rows=len(features), origin=division.PeerOrigin.SIMULATED, seed=source.seed
+        )
         clustered = fitted_clusters.fit(
             features, config.clusters, split.label_space.classes, seed=seed, division=of_size
         )

@@ -55,7 +55,7 @@ def _platform(options: ComposeOptions, memory_mib: int | None) -> Platform:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Images:
+class ComposeImages:
     """The images of the learner and of the shards. Compose builds those in ``built``, from these ``files``."""
 
     learner: str
@@ -64,20 +64,20 @@ class Images:
     files: Mapping[str, str] = field(default_factory=dict)
 
 
-def _choose_images(image: str, shard_image: str | None, *, updates: bool, is_typed: bool) -> Images:
+def _choose_images(image: str, shard_image: str | None, *, updates: bool, is_typed: bool) -> ComposeImages:
     """Returns the images for ``--image`` and ``--shard-image``. A named image is used as it is, and never built."""
     usual_for_shards = SHARD_IMAGE if image == IMAGE and not updates else image  # private updates need SciPy
     if image != IMAGE or is_typed:
-        return Images(learner=image, shards=shard_image or usual_for_shards)
+        return ComposeImages(learner=image, shards=shard_image or usual_for_shards)
     context = build_context.files()
     tag = build_context.tag_of(context)
     learner = f"{IMAGE}:{tag}"
     shards = shard_image or f"{usual_for_shards}:{tag}"
     built = (learner,) if shard_image or shards == learner else (learner, shards)
-    return Images(learner=learner, shards=shards, built=built, files=build_context.in_deployment(context))
+    return ComposeImages(learner=learner, shards=shards, built=built, files=build_context.in_deployment(context))
 
 
-def _write_files(options: ComposeOptions, planned: Planned, used: Images) -> dict[str, str]:
+def _write_files(options: ComposeOptions, planned: Planned, used: ComposeImages) -> dict[str, str]:
     """Writes compose.yaml, the learner's settings and the secrets. Returns the file of held-out rows among them."""
     plan = planned.plan
     uid, gid = files.secrets_owner()

@@ -16,7 +16,7 @@ from p2p_labeldp.cli.output import new_file, progress, table_notes
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import DeployOptions
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.uses import Use
@@ -57,7 +57,7 @@ class DeploymentKind(Protocol):
 
 def plan_round(options: DeployOptions, platform: Platform) -> Planned:
     """Reads the data, and plans a round of labels on a platform, or private updates if the settings ask for them."""
-    more = [Change("data.peers", options.peers, "--peers"), *options.settings.changes()]
+    more = [ConfigChange("data.peers", options.peers, "--peers"), *options.settings.changes()]
     fields = {} if options.peers is None else {"data.peers": "--peers"}
     if options.shards is None:
         fields["--shards"] = "--shards (not given)"

@@ -17,7 +17,7 @@ from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.user_io.wording import as_typed, counted
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.saved_mails import Part
+    from p2p_labeldp.network.saved_mails import EmailPart
 
 HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id
@@ -156,7 +156,7 @@ def _id_in(file: Path) -> bytes:
     return found_id
 
 
-def _ids_in_mail(parts: list[Part]) -> set[bytes]:
+def _ids_in_mail(parts: list[EmailPart]) -> set[bytes]:
     """Returns the ids in the subject, the text and the attachments. An attached key looks like one, and is left out."""
     ids: set[bytes] = set()
     for part in parts:

@@ -10,7 +10,7 @@ from p2p_labeldp.cli.options import data_source, misplaced
 from p2p_labeldp.cli.output import new_file, table_notes
 from p2p_labeldp.cli.usage.examples import ExamplesOptions
 from p2p_labeldp.config import protection, sources
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data.datasets.split import Split
@@ -46,7 +46,7 @@ def _read_rows(options: ExamplesOptions) -> Split:
     with misplaced.without_reading_options(), renaming_field(fields):
         labels = [*(options.earlier or {}).get("--label", ()), options.label]
         source = sources.of_values({"data": {**data, "peers": options.number}})
-        resolved = resolve(source, [Change("data.label", label, "--label") for label in labels], _ENTRY)
+        resolved = resolve(source, [ConfigChange("data.label", label, "--label") for label in labels], _ENTRY)
         split = experiment.split_of(resolved.config, seed=None)
     for warning in protection.warnings(resolved):
         layout.say(f"warning: {warning}")

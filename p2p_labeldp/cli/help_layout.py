@@ -39,7 +39,7 @@ class CommandWithHeadings(TyperCommand):
                     formatter.write_dl(records)
 
 
-class Group(TyperGroup):
+class CommandGroup(TyperGroup):
     """Command with subcommands, which its help lists with their whole first lines. Typer would cut these."""
 
     layout: ClassVar[Layout | None] = None

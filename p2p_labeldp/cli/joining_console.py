@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from p2p_labeldp.cli.typed_lines import TypedLines
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment.real_round.organiser import Organiser, describe
+from p2p_labeldp.experiment.real_round.organiser import OrganiserControl, describe
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.dashboard.server import Dashboard
@@ -30,7 +30,7 @@ class JoiningConsole:
 
     def __init__(
         self,
-        organiser: Organiser,
+        organiser: OrganiserControl,
         terminal: TypedLines,
         page: Dashboard | None,
         *,

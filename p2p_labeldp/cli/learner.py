@@ -33,7 +33,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PreparedRun, Run, mixed_columns
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
-from p2p_labeldp.experiment.real_round.organiser import Organiser
+from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
 from p2p_labeldp.experiment.real_round.promised_flips import promised_flip
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.network import key_state
@@ -246,7 +246,7 @@ def _collect_and_train(options: LearnerOptions, learner: OpenLearner[_LabelPlan]
         _show_result(options, done.result)
         shown.append(done)
 
-    joined = Organiser(learner.dashboard)  # keeps track of who has joined
+    joined = OrganiserControl(learner.dashboard)  # keeps track of who has joined
     setup = replace(learner.setup, watcher=joined)
     # Only a round with relaying can be started early, by typing "start".
     can_start = bool(prepared.deployed_parameters.mail)

@@ -1,4 +1,4 @@
-"""A ``Change`` is one setting that the user has typed: an option, an argument, or an override by its key."""
+"""A ``ConfigChange`` is one setting that the user has typed: an option, an argument, or an override by its key."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ OVERRIDE_FORM = "use section.key=value, as in data.peers=100"
 _RULES = {key: field.rule for key, field in walk(Config)}
 
 
-class Change(NamedTuple):
+class ConfigChange(NamedTuple):
     """A ``value`` for a ``key``, where None removes the key.
 
     ``name`` is its option or argument, and is empty for ``--set`` and ``settings``. ``text`` is the item of ``--set``.
@@ -37,7 +37,7 @@ class Change(NamedTuple):
     is_varied: bool = False  # by a sweep
 
     @classmethod
-    def of(cls, key: str, value: Any, name: str = "") -> Change:
+    def of(cls, key: str, value: Any, name: str = "") -> ConfigChange:
         """Returns the change for a Python caller's value."""
         return cls(key, spellings.typed(value, _RULES.get(key)), name)
 
@@ -53,12 +53,12 @@ class Change(NamedTuple):
         return f"{self.name}{separator}{self.value}" if self.name else self.override
 
 
-def parsed(override: str) -> Change:
+def parsed(override: str) -> ConfigChange:
     """Reads an override, which has the form ``section.key=value``. The resolver refuses an unknown key."""
     name, equals, text = (part.strip() for part in override.partition("="))
     if not equals or not all(name.split(".")):
         raise ConfigurationError(f"{reprlib.repr(override)} given; {OVERRIDE_FORM}", field="--set")
-    return Change(name, spellings.value_of(text, _RULES.get(name)), text=override.strip())
+    return ConfigChange(name, spellings.value_of(text, _RULES.get(name)), text=override.strip())
 
 
 def as_options(overrides: Iterable[str]) -> list[str]:

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from p2p_labeldp.config import spellings
-from p2p_labeldp.config.changes import Change
-from p2p_labeldp.config.sources import Source
+from p2p_labeldp.config.changes import ConfigChange
+from p2p_labeldp.config.sources import ConfigSource
 
 LABEL = "data.label"
 LEAVE_OUT = "data.leave_out"
@@ -24,10 +24,10 @@ def as_list(value: Any) -> list[Any]:
     return listed if isinstance(listed, list) else [listed]
 
 
-def with_lists_of(source: Source, changes: Sequence[Change]) -> list[Change]:
+def with_lists_of(source: ConfigSource, changes: Sequence[ConfigChange]) -> list[ConfigChange]:
     """Lets each option that can be repeated add to the source's list, and take its items from the opposite list."""
     options = {change.key: change.value for change in changes if change.name}
-    joined: dict[str, Change] = {}
+    joined: dict[str, ConfigChange] = {}
     for name in spellings.REPEATED:
         key = f"data.{name}"
         added = list(options.get(key, ()))
@@ -36,12 +36,12 @@ def with_lists_of(source: Source, changes: Sequence[Change]) -> list[Change]:
         remaining = [item for item in listed if item not in added + opposite]
         if key in options or remaining != listed:
             option = "--" + name.replace("_", "-")
-            joined[key] = Change(key, remaining + added, option)
+            joined[key] = ConfigChange(key, remaining + added, option)
     others = [change for change in changes if not (change.name and change.key in joined)]
     return [*joined.values(), *others]
 
 
-def added_to(earlier: Change | None, later: Change) -> Change:
+def added_to(earlier: ConfigChange | None, later: ConfigChange) -> ConfigChange:
     """Returns a typed list with the columns of an ``earlier`` one. A change that removes the key stays as it is."""
     if earlier is None or later.value is None:
         return later
@@ -49,4 +49,4 @@ def added_to(earlier: Change | None, later: Change) -> Change:
     missing = [column for column in as_list(earlier.value) if column not in columns]
     if not missing:
         return later
-    return Change(later.key, missing + columns, earlier.name)
+    return ConfigChange(later.key, missing + columns, earlier.name)

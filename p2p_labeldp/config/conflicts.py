@@ -10,21 +10,21 @@ from typing import Any
 
 from p2p_labeldp.common_settings import FLIP
 from p2p_labeldp.config import column_lists
-from p2p_labeldp.config.changes import EXCLUSIVE, Change
+from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
 from p2p_labeldp.config.column_lists import LEAVE_OUT
 from p2p_labeldp.config.entry_points import EntryPoint
-from p2p_labeldp.config.origins import Origin
+from p2p_labeldp.config.origins import ValueOrigin
 from p2p_labeldp.config.resolved import LostValue
 from p2p_labeldp.errors import ConfigurationError
 
 _REMEDY = "give only one"
 
 
-def settled(changes: Sequence[Change], entry: EntryPoint) -> tuple[list[Change], list[LostValue]]:
+def settled(changes: Sequence[ConfigChange], entry: EntryPoint) -> tuple[list[ConfigChange], list[LostValue]]:
     """Returns the changes to apply, and the values that a later change replaces. Refuses other conflicts."""
-    applied: list[Change] = []
+    applied: list[ConfigChange] = []
     lost: list[LostValue] = []
-    latest: dict[str, Change] = {}
+    latest: dict[str, ConfigChange] = {}
     for change in changes:
         earlier = latest.get(change.key)
         if change.value is None and earlier is not None and earlier.name:
@@ -41,7 +41,7 @@ def settled(changes: Sequence[Change], entry: EntryPoint) -> tuple[list[Change],
     return applied, lost
 
 
-def _take_rivals(change: Change, latest: dict[str, Change]) -> list[Change]:
+def _take_rivals(change: ConfigChange, latest: dict[str, ConfigChange]) -> list[ConfigChange]:
     """Returns the earlier changes that this one replaces, and removes them from ``latest``."""
     rivals = []
     same_key = latest.pop(change.key, None)
@@ -53,11 +53,11 @@ def _take_rivals(change: Change, latest: dict[str, Change]) -> list[Change]:
     return rivals
 
 
-def _lost(earlier: Change, later: Change) -> LostValue:
+def _lost(earlier: ConfigChange, later: ConfigChange) -> LostValue:
     return LostValue(
         key=earlier.key,
         value=earlier.value,
-        origin=Origin.TYPED,
+        origin=ValueOrigin.TYPED,
         written=earlier.written,
         rival=later.written,
         remedy=_REMEDY,
@@ -66,7 +66,7 @@ def _lost(earlier: Change, later: Change) -> LostValue:
     )
 
 
-def _refuse_unless_released(earlier: Change, later: Change, entry: EntryPoint) -> None:
+def _refuse_unless_released(earlier: ConfigChange, later: ConfigChange, entry: EntryPoint) -> None:
     """Refuses two values for one setting, unless the entry point lets the later one win."""
     if entry.is_command and earlier.name == later.name:  # an option that is typed twice is like two items of --set
         return

@@ -10,7 +10,7 @@ from p2p_labeldp.config.fields import walk
 from p2p_labeldp.config.sections import Config
 
 
-class Direction(Enum):
+class ProtectionDirection(Enum):
     """Which of two values protects more."""
 
     SMALLER = auto()
@@ -23,30 +23,30 @@ def _keys(section: str, names: str) -> list[str]:
     return [f"{section}.{name}" for name in names.split()]
 
 
-DIRECTIONS: dict[str, Direction] = {
-    "data.label": Direction.MORE_HIDDEN_COLUMNS,
-    "data.leave_out": Direction.MORE_HIDDEN_COLUMNS,
-    "data.test_share": Direction.SMALLER,
-    "clusters.minimum_size": Direction.LARGER,
-    "mechanism.target_epsilon": Direction.SMALLER,
-    "mechanism.delta": Direction.SMALLER,
-    "mechanism.flip_probability": Direction.LARGER,
-    "mechanism.tolerated_loss": Direction.LARGER,
-    "mechanism.colluding_share": Direction.LARGER,
-    "mechanism.colluders": Direction.LARGER,
-    "mechanism.one_group": Direction.LARGER,  # true is larger than false
-    "exchange.adversary": Direction.STRONGER_ADVERSARY,
-    "policy.epsilon": Direction.SMALLER,
-    "policy.local_epsilon": Direction.SMALLER,
-    "policy.colluder_epsilon": Direction.SMALLER,
-    "policy.colluders": Direction.LARGER,
-    "policy.minimum_size": Direction.LARGER,
-    "updates.central_epsilon": Direction.SMALLER,
-    "updates.delta": Direction.SMALLER,
-    "updates.epsilon_direction": Direction.SMALLER,
-    "updates.epsilon_magnitude": Direction.SMALLER,
-    "updates.budget": Direction.SMALLER,
-    "updates.sigma": Direction.LARGER,
+DIRECTIONS: dict[str, ProtectionDirection] = {
+    "data.label": ProtectionDirection.MORE_HIDDEN_COLUMNS,
+    "data.leave_out": ProtectionDirection.MORE_HIDDEN_COLUMNS,
+    "data.test_share": ProtectionDirection.SMALLER,
+    "clusters.minimum_size": ProtectionDirection.LARGER,
+    "mechanism.target_epsilon": ProtectionDirection.SMALLER,
+    "mechanism.delta": ProtectionDirection.SMALLER,
+    "mechanism.flip_probability": ProtectionDirection.LARGER,
+    "mechanism.tolerated_loss": ProtectionDirection.LARGER,
+    "mechanism.colluding_share": ProtectionDirection.LARGER,
+    "mechanism.colluders": ProtectionDirection.LARGER,
+    "mechanism.one_group": ProtectionDirection.LARGER,  # true is larger than false
+    "exchange.adversary": ProtectionDirection.STRONGER_ADVERSARY,
+    "policy.epsilon": ProtectionDirection.SMALLER,
+    "policy.local_epsilon": ProtectionDirection.SMALLER,
+    "policy.colluder_epsilon": ProtectionDirection.SMALLER,
+    "policy.colluders": ProtectionDirection.LARGER,
+    "policy.minimum_size": ProtectionDirection.LARGER,
+    "updates.central_epsilon": ProtectionDirection.SMALLER,
+    "updates.delta": ProtectionDirection.SMALLER,
+    "updates.epsilon_direction": ProtectionDirection.SMALLER,
+    "updates.epsilon_magnitude": ProtectionDirection.SMALLER,
+    "updates.budget": ProtectionDirection.SMALLER,
+    "updates.sigma": ProtectionDirection.LARGER,
 }
 
 NEUTRAL = (
@@ -79,11 +79,11 @@ def protects_more(key: str, value: Any, than: Any) -> bool:
     if not (is_allowed(key, value) and is_allowed(key, than)):
         return False
     match DIRECTIONS.get(key):
-        case Direction.SMALLER:
+        case ProtectionDirection.SMALLER:
             return bool(value < than)
-        case Direction.LARGER:
+        case ProtectionDirection.LARGER:
             return bool(value > than)
-        case Direction.STRONGER_ADVERSARY:
+        case ProtectionDirection.STRONGER_ADVERSARY:
             return _ADVERSARIES.index(value) > _ADVERSARIES.index(than)
         case _:
             return False

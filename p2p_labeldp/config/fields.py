@@ -27,7 +27,7 @@ class Rule(Protocol):
         """Returns whether ``value`` is allowed. Booleans, NaN and infinities do not count as numbers."""
 
 
-class Default(IntEnum):
+class ConfigDefault(IntEnum):
     """A default that can be distinguished from the same number given by the user.
 
     It is saved and hashed as that number.
@@ -50,7 +50,7 @@ class Whole:
         return f"a whole number from {self.at_least} to {self.at_most}"
 
     def admits(self, value: Any) -> bool:
-        return type(value) in (int, Default) and self.at_least <= value <= self.at_most
+        return type(value) in (int, ConfigDefault) and self.at_least <= value <= self.at_most
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

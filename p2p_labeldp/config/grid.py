@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import hidden_columns, hints, protection, resolver, unused_keys
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import SCOPES
@@ -49,7 +49,9 @@ def varied_values(given: Iterable[tuple[str, Any]]) -> dict[str, list[Any]]:
         if key in varied:
             raise ConfigurationError(f"{name} given twice; give all its values in one list", field="--vary")
         is_list = isinstance(values, Iterable) and not isinstance(values, str | Mapping)
-        typed = [Change.of(key, value).value for value in itertools.islice(values, MAX_RUNS + 1)] if is_list else []
+        typed = (
+            [ConfigChange.of(key, value).value for value in itertools.islice(values, MAX_RUNS + 1)] if is_list else []
+        )
         if not typed or not all(isinstance(value, str | float | int | None) for value in typed):
             problem = f"{reprlib.repr(values)} given for {name}; a list of numbers or words is needed"
             raise ConfigurationError(problem, field="--vary")
@@ -57,10 +59,10 @@ def varied_values(given: Iterable[tuple[str, Any]]) -> dict[str, list[Any]]:
     return varied
 
 
-def changes_at(varied: Mapping[str, Sequence[Any]], point: Point | None = None) -> list[Change]:
+def changes_at(varied: Mapping[str, Sequence[Any]], point: Point | None = None) -> list[ConfigChange]:
     """Returns the values of a point for the resolver; by default those of the first."""
     values = point or [values[0] for values in varied.values()]
-    return [Change(key, value, text=key, is_varied=True) for key, value in zip(varied, values, strict=True)]
+    return [ConfigChange(key, value, text=key, is_varied=True) for key, value in zip(varied, values, strict=True)]
 
 
 class Grid(NamedTuple):

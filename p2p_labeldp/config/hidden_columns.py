@@ -15,9 +15,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.column_lists import KEEP, LABEL, LEAVE_OUT, as_list
-from p2p_labeldp.config.origins import GIVEN, Origin, with_value
+from p2p_labeldp.config.origins import GIVEN, ValueOrigin, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.user_io.remedies import Wording
 
@@ -32,7 +32,7 @@ class _Hidden(NamedTuple):
 
     name: str
     reason: str
-    origin: Origin
+    origin: ValueOrigin
     holds_with_seed: bool = False
 
 
@@ -83,7 +83,7 @@ def _preview(resolved: Resolved) -> TablePreview | None:
 def _without(columns: Sequence[_Hidden], resolved: Resolved) -> Resolved:
     names = [column.name for column in columns]
     config = with_value(resolved.config, LEAVE_OUT, (*names, *resolved.config.data.leave_out))
-    origin = Origin.TYPED if LEAVE_OUT in resolved.typed else columns[0].origin
+    origin = ValueOrigin.TYPED if LEAVE_OUT in resolved.typed else columns[0].origin
     origins = {**resolved.origins, LEAVE_OUT: origin}
     notes = [_note(names, reason) for reason, names in _by_reason(columns).items()]
     return resolved._replace(config=config, origins=origins, notes=(*resolved.notes, *notes))
@@ -133,14 +133,14 @@ def _hidden_by_user(resolved: Resolved) -> Iterator[_Hidden]:
     if resolved.config.data.csv is not None or source.header:  # other data have no names of columns
         reasons = {LABEL: (f"it is the label of {source.described}", "you gave it as a label too"), **reasons}
     for key, (of_source, _) in reasons.items():
-        origin = source.origins.get(key, Origin.DEFAULT)
+        origin = source.origins.get(key, ValueOrigin.DEFAULT)
         for name in _names_in(source.get(key)) if origin in GIVEN else ():
             yield _Hidden(name, of_source, origin, holds_with_seed=saved is not None)
     for key, (_, of_call) in reasons.items():
         for name in _typed_names(resolved, key):
-            yield _Hidden(name, of_call, Origin.TYPED)
+            yield _Hidden(name, of_call, ValueOrigin.TYPED)
     for name in saved.columns.trial_only if saved and saved.columns else ():
-        yield _Hidden(name, "you had hidden it before the saved trial", Origin.SAVED_RUN)
+        yield _Hidden(name, "you had hidden it before the saved trial", ValueOrigin.SAVED_RUN)
 
 
 def _can_publish_more(resolved: Resolved, named: set[str]) -> bool:
@@ -167,7 +167,9 @@ def _unpublished_columns(resolved: Resolved, table: TablePreview, settled: set[s
         unpublished -= table.left_out_anyway()  # so that an exact repeat has the same settings
     reason = "the saved run did not publish it"
     return [
-        _Hidden(name, reason, Origin.SAVED_RUN, holds_with_seed=True) for name in table.names if name in unpublished
+        _Hidden(name, reason, ValueOrigin.SAVED_RUN, holds_with_seed=True)
+        for name in table.names
+        if name in unpublished
     ]
 
 
@@ -186,7 +188,7 @@ def _names_in(value: object) -> list[str]:
     return [name for name in as_list(value) if isinstance(name, str) and name]
 
 
-def _emptying_in_vain(resolved: Resolved) -> Iterator[Change]:
+def _emptying_in_vain(resolved: Resolved) -> Iterator[ConfigChange]:
     """Yields each change that empties the list of left-out columns, although an option or an earlier one adds to it."""
     changes = [change for change in resolved.as_typed if change.key == LEAVE_OUT]
     for position, change in enumerate(changes):

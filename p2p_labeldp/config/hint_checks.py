@@ -12,7 +12,7 @@ from typing import Any
 
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
 from p2p_labeldp.config import protection, uses
-from p2p_labeldp.config.changes import EXCLUSIVE, Change, parsed
+from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange, parsed
 from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.entry_points import EntryPoint
 from p2p_labeldp.config.fields import OneOf, walk
@@ -21,7 +21,7 @@ from p2p_labeldp.config.origins import DEFAULTS, KEYS, flat, nested
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import LEAVING, SCOPES, is_run_by_peers
 from p2p_labeldp.config.sections import Config
-from p2p_labeldp.config.sources import Source
+from p2p_labeldp.config.sources import ConfigSource
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording, with_options
@@ -42,7 +42,7 @@ _FUNCTIONS = {"run": "simulate", "learner": "open_round", "deploy": ""}  # any o
 
 
 @dataclass(frozen=True)
-class Call:
+class RefusedInvocation:
     """A command or Python call that has a mistake. It is the ``hints.Judge`` of what the user could type instead.
 
     Args:
@@ -52,12 +52,12 @@ class Call:
         merge: ``resolver.merged``, which cannot be imported, because it raises the errors that have the hints.
     """
 
-    source: Source
-    changes: Sequence[Change]
+    source: ConfigSource
+    changes: Sequence[ConfigChange]
     entry: EntryPoint
     merge: Callable[..., Resolved]
 
-    def without(self, key: str) -> "Call":
+    def without(self, key: str) -> "RefusedInvocation":
         """Returns the call as if the user had not given a key."""
         values = nested({other: value for other, value in flat(self.source.values) if other != key})
         changes = [change for change in self.changes if change.key != key]
@@ -105,7 +105,7 @@ class Call:
             for use in usable:
                 for value in values:
                     try:
-                        protection.check(self._merged([*beside, Change(key, value, is_varied=is_varied)]), use)
+                        protection.check(self._merged([*beside, ConfigChange(key, value, is_varied=is_varied)]), use)
                     except ConfigurationError as exc:
                         refusals.append(exc.message if exc.field == key else str(exc))
                     else:
@@ -113,10 +113,10 @@ class Call:
         return Fit(obstacle=f"would be refused here ({refusals[0].partition('; ')[0]})")
 
     @cached_property
-    def _known_changes(self) -> list[Change]:
+    def _known_changes(self) -> list[ConfigChange]:
         return [one for one in self.changes if one.key in KEYS]
 
-    def _merged(self, changes: Sequence[Change]) -> Resolved:
+    def _merged(self, changes: Sequence[ConfigChange]) -> Resolved:
         known = nested({key: value for key, value in flat(self.source.values) if key in KEYS})
         return self.merge(self.source._replace(values=known), changes, self.entry, seed=0)
 

@@ -17,7 +17,7 @@ from p2p_labeldp.config.entry_points import ENTRY_POINTS, EntryPoint
 from p2p_labeldp.config.fields import dotted, fields, walk
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.user_io import meanings
-from p2p_labeldp.user_io.meanings import BY_NAME, Meaning, Offer
+from p2p_labeldp.user_io.meanings import BY_NAME, HintOffer, SettingMeaning
 from p2p_labeldp.user_io.remedies import Wording, joined, remedy
 
 
@@ -38,7 +38,7 @@ class Fit(NamedTuple):
 
 
 class Judge(Protocol):
-    """Knows the command and its other settings. ``hint_checks.Call`` is one."""
+    """Knows the command and its other settings. ``hint_checks.RefusedInvocation`` is one."""
 
     @property
     def entry(self) -> EntryPoint:
@@ -74,12 +74,12 @@ _NO_KEYS = ("seed", "out", "engine")
 _OPTIONS = {setting.key: setting.option for setting in common_settings.SETTINGS} | {"mechanism.kind": "--mechanism"}
 
 
-def _of_key(key: str) -> Meaning:
-    return Meaning(key.rpartition(".")[2], _TEXTS.get(key, ""), (key,))
+def _of_key(key: str) -> SettingMeaning:
+    return SettingMeaning(key.rpartition(".")[2], _TEXTS.get(key, ""), (key,))
 
 
-def _each(words: str, key: str) -> dict[str, Meaning]:
-    return dict.fromkeys(words.split(), _of_key(key) if key in _KEYS else Meaning(key))
+def _each(words: str, key: str) -> dict[str, SettingMeaning]:
+    return dict.fromkeys(words.split(), _of_key(key) if key in _KEYS else SettingMeaning(key))
 
 
 _IN_ANY_SECTION = {
@@ -108,30 +108,32 @@ _IN_SECTION = {
 """Words that mean something else in one section."""
 
 
-def meanings_of(section: str, name: str) -> list[Meaning]:
+def meanings_of(section: str, name: str) -> list[SettingMeaning]:
     """Returns what a name in a section can mean, the usual meaning first. The top level has the empty name."""
     word = name.lower().replace("-", "_").lstrip("_")
     return _known(section, word) or _by_spelling(section, word) or meanings.meanings_within(word)
 
 
-def of_key_named(name: str) -> list[Meaning]:
+def of_key_named(name: str) -> list[SettingMeaning]:
     """Returns the meaning of each key that has this name, with or without its section."""
     return [_of_key(key) for key in _KEYS if name in (key, key.replace(".", "_"), key.rpartition(".")[2])]
 
 
-def offer(meaning: Meaning, judge: Judge, spelt: Callable[[str], str] = str, *, is_varied: bool = False) -> Offer:
+def offer(
+    meaning: SettingMeaning, judge: Judge, spelt: Callable[[str], str] = str, *, is_varied: bool = False
+) -> HintOffer:
     """Offers the first key of a meaning that the judge accepts, as ``spelt`` writes it, or says why there is none."""
     if not meaning.keys:
-        return Offer()
+        return HintOffer()
     usual = judge.entry.key_of_option(meaning.keys[0])
     keys = sorted(meaning.keys, key=lambda key: (not judge.has(key), key != usual))
     obstacles = []
     for key in keys:
         fit = judge.fit(key, is_varied=is_varied)
         if not fit.obstacle:
-            return Offer(spelt(key), meaning.text, _needs(fit))
+            return HintOffer(spelt(key), meaning.text, _needs(fit))
         obstacles.append(f"{meaning.text.partition(',')[0] or key} " + fit.obstacle)
-    return Offer(text=obstacles[0])
+    return HintOffer(text=obstacles[0])
 
 
 def _needs(fit: Fit) -> str:
@@ -215,7 +217,7 @@ def _similar_section(name: str) -> str | None:
     return sections[similar[0]] if similar else None
 
 
-def _known(section: str, word: str) -> list[Meaning]:
+def _known(section: str, word: str) -> list[SettingMeaning]:
     """Returns what a word means if it is spelt correctly."""
     if dotted(section, word) in _KEYS:
         return [_as_in_table(dotted(section, word))]
@@ -228,7 +230,7 @@ def _known(section: str, word: str) -> list[Meaning]:
     return meanings.meanings_of(word)
 
 
-def _as_in_table(key: str) -> Meaning:
+def _as_in_table(key: str) -> SettingMeaning:
     """Returns the meaning of exactly this key, with the lead and the fallback of the table."""
     meaning = next((one for one in meanings.MEANINGS if key in one.keys), _of_key(key))
     return meaning._replace(keys=(key,))
@@ -244,7 +246,7 @@ def _by_name(section: str, word: str) -> str | None:
     return next(iter(in_section or same_words), None)
 
 
-def _by_spelling(section: str, word: str) -> list[Meaning]:
+def _by_spelling(section: str, word: str) -> list[SettingMeaning]:
     """Returns what a misspelt word means. The keys of its own section come first."""
     own_names = _names_in(section)
     all_words = [*_IN_ANY_SECTION, *meanings.WORDS, *(key.rpartition(".")[2] for key in _KEYS)]

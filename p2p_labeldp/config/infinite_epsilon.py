@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from p2p_labeldp.common_settings import EPSILON, FLIP
-from p2p_labeldp.config.hint_checks import Call
+from p2p_labeldp.config.hint_checks import RefusedInvocation
 from p2p_labeldp.config.pipelines import CENTRAL_EPSILON
 from p2p_labeldp.user_io.remedies import Wording, joined
 
@@ -18,7 +18,7 @@ def is_infinite(value: object) -> bool:
     return str(value).lower() in _SPELLINGS
 
 
-def remedy(key: str, call: Call, *, has_seed: bool) -> str:
+def remedy(key: str, call: RefusedInvocation, *, has_seed: bool) -> str:
     """Returns what to type in place of an infinite value of one of the ``KEYS``."""
     is_varied = any(change.key == key and change.is_varied for change in call.changes)
     call = call.without(key)
@@ -34,7 +34,7 @@ def remedy(key: str, call: Call, *, has_seed: bool) -> str:
     return "a round without privacy is simulated by " + _SIMULATION
 
 
-def _no_mechanism(call: Call, *, is_varied: bool, has_seed: bool) -> str:
+def _no_mechanism(call: RefusedInvocation, *, is_varied: bool, has_seed: bool) -> str:
     """Returns the words that choose the mechanism ``none``, unless another setting needs a mechanism or peers."""
     entry = call.entry
     fit = replace(call, entry=entry.on("population")).fit(_KIND, values=["none"], is_varied=is_varied)
@@ -51,7 +51,7 @@ def _no_mechanism(call: Call, *, is_varied: bool, has_seed: bool) -> str:
     return joined("", words) + (fit.replaced and f" without {fit.replaced}")
 
 
-def _no_flips(call: Call, *, is_varied: bool) -> str:
+def _no_flips(call: RefusedInvocation, *, is_varied: bool) -> str:
     if call.fit(FLIP.key, values=[0.0], is_varied=is_varied).obstacle:
         return ""
     if is_varied:

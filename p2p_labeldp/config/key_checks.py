@@ -6,7 +6,7 @@ from typing import Any
 
 from p2p_labeldp.common_settings import CLUSTER_SIZE, EPSILON, LOSS
 from p2p_labeldp.config import hints
-from p2p_labeldp.config.changes import OVERRIDE_FORM, Change
+from p2p_labeldp.config.changes import OVERRIDE_FORM, ConfigChange
 from p2p_labeldp.config.fields import Section, dotted, fields
 from p2p_labeldp.config.hints import Judge
 from p2p_labeldp.config.origins import KEYS
@@ -18,7 +18,7 @@ _MOST_OTHER_KEYS = 8  # in the error about an unknown key
 _OFTEN_VARIED = {setting.name: setting.key for setting in (LOSS, EPSILON, CLUSTER_SIZE)}
 
 
-def check_typed(changes: Iterable[Change], judge: Judge) -> None:
+def check_typed(changes: Iterable[ConfigChange], judge: Judge) -> None:
     """Refuses a varied setting that does not exist, and an override without a section."""
     for change in changes:
         if change.is_varied and change.key not in KEYS:
@@ -36,7 +36,7 @@ def _not_a_setting(name: str, judge: Judge) -> ConfigurationError:
     return ConfigurationError(f"{reprlib.repr(name)} is not a setting; " + advice, field="--vary")
 
 
-def _without_section(change: Change, judge: Judge) -> ConfigurationError:
+def _without_section(change: ConfigChange, judge: Judge) -> ConfigurationError:
     name = change.key
     advice = hints.advice("", name, judge)
     listing = hints.listing(name if name in fields(Config) else "")

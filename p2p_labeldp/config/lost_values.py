@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from p2p_labeldp.common_settings import CLUSTER_SIZE, EPSILON, FLIP
-from p2p_labeldp.config.changes import EXCLUSIVE, Change
-from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, flat, value_of
+from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
+from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, flat, value_of
 from p2p_labeldp.config.resolved import LostValue, Resolved
 from p2p_labeldp.user_io.remedies import Wording
 
@@ -35,7 +35,7 @@ def of_source(resolved: Resolved) -> Iterator[LostValue]:
 
 
 def _lost(resolved: Resolved, key: str, value: Any, *, rival: str, remedy: str, warning: str = "") -> LostValue:
-    origin = resolved.source.origins.get(key, Origin.DEFAULT)
+    origin = resolved.source.origins.get(key, ValueOrigin.DEFAULT)
     return LostValue(
         key=key,
         value=value,
@@ -47,7 +47,7 @@ def _lost(resolved: Resolved, key: str, value: Any, *, rival: str, remedy: str, 
     )
 
 
-def _excluded_by(rival: Change, resolved: Resolved, key: str, value: Any) -> LostValue:
+def _excluded_by(rival: ConfigChange, resolved: Resolved, key: str, value: Any) -> LostValue:
     warning = f"{key} of {resolved.source.described} has no effect, because {rival.written} replaces it; give only one"
     if resolved.source.saved is not None and not resolved.entry.prepares_release:
         warning = ""  # such a change is the usual reason to repeat a run, and a release compares the two values
@@ -63,7 +63,7 @@ def _flip_lost_to_default(resolved: Resolved, flip: float) -> LostValue:
     return lost._replace(warning=warning)
 
 
-def _minimum_lost_to(size: Change, resolved: Resolved, minimum: int) -> LostValue:
+def _minimum_lost_to(size: ConfigChange, resolved: Resolved, minimum: int) -> LostValue:
     remedy = "for smaller clusters, " + _setting(MINIMUM_SIZE, size.value)
     return _lost(resolved, MINIMUM_SIZE, minimum, rival=size.written, remedy=remedy)
 

@@ -18,7 +18,7 @@ KEYS = tuple(key for key, entry in walk(Config) if entry.section is None)
 DEFAULTS = Config(data=Data(name="any"))
 
 
-class Origin(StrEnum):
+class ValueOrigin(StrEnum):
     """The origin of a value. The words are those of a run's ``origins.json``."""
 
     DEFAULT = "default"
@@ -30,7 +30,7 @@ class Origin(StrEnum):
     TYPED = "typed"
 
 
-GIVEN = (Origin.FILE, Origin.SAVED_RUN, Origin.TYPED)
+GIVEN = (ValueOrigin.FILE, ValueOrigin.SAVED_RUN, ValueOrigin.TYPED)
 """The origins of the values that the user gave."""
 
 

@@ -9,11 +9,11 @@ from collections.abc import Iterable
 
 from p2p_labeldp.common_settings import CLUSTERS, EPSILON, FLIP
 from p2p_labeldp.config import directions
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.origins import flat, value_of, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import SCOPES
-from p2p_labeldp.config.sources import Source
+from p2p_labeldp.config.sources import ConfigSource
 from p2p_labeldp.config.updates import Updates
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
@@ -32,7 +32,7 @@ _NO_UPDATES = (
 )
 
 
-def asks_for_updates(source: Source, changes: Iterable[Change]) -> bool:
+def asks_for_updates(source: ConfigSource, changes: Iterable[ConfigChange]) -> bool:
     """Returns whether there are settings of private updates, even if they only have their default values."""
     is_in_source = "updates" in source.values and not source.is_plan
     return is_in_source or any(one.key.startswith("updates.") and one.value is not None for one in changes)

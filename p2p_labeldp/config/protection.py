@@ -14,7 +14,7 @@ from p2p_labeldp.common_settings import CLUSTER_SIZE, EPSILON, FLIP
 from p2p_labeldp.config import directions, hidden_columns, pipelines, unused_keys
 from p2p_labeldp.config.changes import EXCLUSIVE
 from p2p_labeldp.config.lost_values import MINIMUM_SIZE
-from p2p_labeldp.config.origins import GIVEN, Origin, value_of, with_value
+from p2p_labeldp.config.origins import GIVEN, ValueOrigin, value_of, with_value
 from p2p_labeldp.config.resolved import LostValue, Resolved
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use
@@ -75,7 +75,7 @@ def _is_undecided(lost: LostValue, resolved: Resolved) -> bool:
     if not directions.is_allowed(lost.key, lost.value) or value_of(resolved.config, lost.key) is not None:
         return False
     if _is_lost_to_default(lost, resolved):  # `simulate` has released this for every run
-        return lost.origin is Origin.FILE
+        return lost.origin is ValueOrigin.FILE
     # Another mechanism has no flip probability, so an epsilon that was typed with it is meant to replace the file's.
     has_flips = resolved.config.mechanism.kind == "resampling"
     return resolved.is_private and has_flips and can_be_restored(lost, resolved)

@@ -6,30 +6,30 @@
 from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.config import saved_runs, unused_keys
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.entry_points import EntryPoint
-from p2p_labeldp.config.origins import Origin
+from p2p_labeldp.config.origins import ValueOrigin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.saved_runs import SavedSettings
 from p2p_labeldp.config.scopes import LEAVING
-from p2p_labeldp.config.sources import Source
+from p2p_labeldp.config.sources import ConfigSource
 from p2p_labeldp.config.uses import ENGINES, Use
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
 from p2p_labeldp.user_io.remedies import Wording
 
 
-def removals(source: Source, changes: Sequence[Change], entry: EntryPoint) -> Iterator[Change]:
+def removals(source: ConfigSource, changes: Sequence[ConfigChange], entry: EntryPoint) -> Iterator[ConfigChange]:
     """Yields a change that removes each value of a saved run that does not suit its repeat."""
     if source.saved is None or not entry.command:
         return
     if source.saved.had_real_peers and not entry.deployed:  # simulated peers do not enrol
-        yield Change("policy.enrolment_key", None)
+        yield ConfigChange("policy.enrolment_key", None)
     if source.saved.earlier_read and any(change.key == "data.csv" for change in changes):
         own = [option for option in source.get("data.read") if option not in source.saved.earlier_read]
-        yield Change("data.read", own or None)  # a table that the user names is read by today's rules
-    is_chosen = source.origins.get("network.peers_per_process") is Origin.CHOSEN
+        yield ConfigChange("data.read", own or None)  # a table that the user names is read by today's rules
+    is_chosen = source.origins.get("network.peers_per_process") is ValueOrigin.CHOSEN
     if is_chosen and any(change.key.startswith("data.") for change in changes):
-        yield Change("network.peers_per_process", None)
+        yield ConfigChange("network.peers_per_process", None)
 
 
 def completed(resolved: Resolved, saved: SavedSettings) -> Resolved:

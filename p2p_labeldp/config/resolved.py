@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from p2p_labeldp.config import sources
-from p2p_labeldp.config.changes import EXCLUSIVE, Change
+from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
 from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.entry_points import ENTRY_POINTS, EntryPoint
-from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, flat, value_of, with_value
+from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, flat, value_of, with_value
 from p2p_labeldp.config.sections import Config
 
 
@@ -30,12 +30,12 @@ class LostValue(NamedTuple):
 
     key: str
     value: Any
-    origin: Origin
+    origin: ValueOrigin
     written: str
     rival: str
     remedy: str
     warning: str
-    change: Change | None = None
+    change: ConfigChange | None = None
 
 
 class Resolved(NamedTuple):
@@ -60,11 +60,11 @@ class Resolved(NamedTuple):
     """
 
     config: Config
-    origins: Mapping[str, Origin]
-    source: sources.Source = sources.Source({}, {})
+    origins: Mapping[str, ValueOrigin]
+    source: sources.ConfigSource = sources.ConfigSource({}, {})
     entry: EntryPoint = ENTRY_POINTS["run()"]
-    changes: tuple[Change, ...] = ()
-    as_typed: tuple[Change, ...] = ()
+    changes: tuple[ConfigChange, ...] = ()
+    as_typed: tuple[ConfigChange, ...] = ()
     lost: tuple[LostValue, ...] = ()
     warnings: tuple[str, ...] = ()
     restored: frozenset[str] = frozenset()
@@ -77,7 +77,7 @@ class Resolved(NamedTuple):
     @classmethod
     def guessed(cls, config: Config, seed: int | None = None) -> Resolved:
         """Returns the settings of a bare ``Config``."""
-        return cls(config, dict.fromkeys(KEYS, Origin.DEFAULT) | sources.guessed_origins(config), seed=seed)
+        return cls(config, dict.fromkeys(KEYS, ValueOrigin.DEFAULT) | sources.guessed_origins(config), seed=seed)
 
     @property
     def has_own_rows(self) -> bool:
@@ -99,7 +99,7 @@ class Resolved(NamedTuple):
     @property
     def typed(self) -> set[str]:
         """The keys that the user gave for this very command or call."""
-        return {key for key, origin in self.origins.items() if origin is Origin.TYPED}
+        return {key for key, origin in self.origins.items() if origin is ValueOrigin.TYPED}
 
     @property
     def names(self) -> dict[str, str]:
@@ -124,15 +124,17 @@ class Resolved(NamedTuple):
 
     def with_chosen(self, key: str, value: Any) -> Resolved:
         """Returns the settings with a value that the program has chosen."""
-        return self._replace(config=with_value(self.config, key, value), origins={**self.origins, key: Origin.CHOSEN})
+        return self._replace(
+            config=with_value(self.config, key, value), origins={**self.origins, key: ValueOrigin.CHOSEN}
+        )
 
     def origins_json(self, final: Config) -> str:
         """Returns a run's ``origins.json``.
 
         What differs in its ``final`` configuration is a lost value that applies after all, or the program's choice.
         """
-        changed = {key: Origin.CHOSEN for key in KEYS if value_of(final, key) != value_of(self.config, key)}
+        changed = {key: ValueOrigin.CHOSEN for key in KEYS if value_of(final, key) != value_of(self.config, key)}
         for lost in self.lost:
             if lost.key in changed and lost.key in EXCLUSIVE and lost.value == value_of(final, lost.key):
-                changed |= {lost.key: lost.origin, EXCLUSIVE[lost.key]: Origin.DEFAULT}
+                changed |= {lost.key: lost.origin, EXCLUSIVE[lost.key]: ValueOrigin.DEFAULT}
         return json.dumps({**self.origins, **changed}, indent=2) + "\n"

@@ -36,20 +36,22 @@ from p2p_labeldp.config import (
     spellings,
     tolerated_loss,
 )
-from p2p_labeldp.config.changes import EXCLUSIVE, Change
+from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
 from p2p_labeldp.config.entry_points import EntryPoint
-from p2p_labeldp.config.hint_checks import Call
-from p2p_labeldp.config.origins import KEYS, Origin, flat, value_of, with_value
+from p2p_labeldp.config.hint_checks import RefusedInvocation
+from p2p_labeldp.config.origins import KEYS, ValueOrigin, flat, value_of, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import Config
-from p2p_labeldp.config.sources import Source
+from p2p_labeldp.config.sources import ConfigSource
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.user_io.wording import as_typed
 
 _BUNDLED_SEED = 0
 
 
-def resolve(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed: int | None = None) -> Resolved:
+def resolve(
+    source: ConfigSource, changes: Iterable[ConfigChange], entry: EntryPoint, *, seed: int | None = None
+) -> Resolved:
     """Returns the settings of a round. It skips an option or argument whose value is None.
 
     Raises:
@@ -60,7 +62,7 @@ def resolve(source: Source, changes: Iterable[Change], entry: EntryPoint, *, see
     return protection.applied(resolved)
 
 
-def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed: int | None) -> Resolved:
+def merged(source: ConfigSource, changes: Iterable[ConfigChange], entry: EntryPoint, *, seed: int | None) -> Resolved:
     """Takes the steps 1 to 6. It issues no warning and reads no file, so a sweep can call it for each point."""
     given = [change for change in changes if change.value is not None or not change.name]
     _check_varied(given)
@@ -82,7 +84,7 @@ def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed
         typed = {key for key, _ in flat(tree) if key in names}
         defaults = _defaults(tree, source, typed, entry)
         for key, value in defaults.items():
-            _apply(tree, Change(key, value))
+            _apply(tree, ConfigChange(key, value))
         config = _built(tree, deployed=entry.deployed)
 
     origins = _origins(tree, config, source, defaults, typed)
@@ -91,16 +93,16 @@ def merged(source: Source, changes: Iterable[Change], entry: EntryPoint, *, seed
     return resolved._replace(lost=(*lost_in_call, *lost_in_source))
 
 
-def call_of(source: Source, changes: Sequence[Change], entry: EntryPoint) -> Call:
+def call_of(source: ConfigSource, changes: Sequence[ConfigChange], entry: EntryPoint) -> RefusedInvocation:
     """Returns the judge of the hints for these settings, which need not be valid."""
-    return Call(source, changes, _with_pipeline(entry, source, changes), merge=merged)
+    return RefusedInvocation(source, changes, _with_pipeline(entry, source, changes), merge=merged)
 
 
-def common_changes(given: Mapping[str, Any], spelt: Callable[[str], str]) -> list[Change]:
+def common_changes(given: Mapping[str, Any], spelt: Callable[[str], str]) -> list[ConfigChange]:
     """Returns the mechanism and the common settings among options or arguments that have not been checked."""
     keys = {"mechanism": "mechanism.kind"} | {name: setting.key for setting in SETTINGS for name in setting.names}
     named = [(name, value) for name, value in given.items() if name in keys and isinstance(value, str | int | float)]
-    return [Change.of(keys[name], value, spelt(name)) for name, value in named]
+    return [ConfigChange.of(keys[name], value, spelt(name)) for name, value in named]
 
 
 def _with_seed(resolved: Resolved) -> Resolved:
@@ -114,7 +116,7 @@ def _with_seed(resolved: Resolved) -> Resolved:
     return resolved
 
 
-def _check_varied(changes: Sequence[Change]) -> None:
+def _check_varied(changes: Sequence[ConfigChange]) -> None:
     """Refuses any other value for a setting that a sweep varies."""
     for one, other in itertools.permutations(changes, 2):
         if one.is_varied and other.key in (one.key, EXCLUSIVE.get(one.key)):
@@ -122,7 +124,7 @@ def _check_varied(changes: Sequence[Change]) -> None:
             raise ConfigurationError(problem, field=one.key)
 
 
-def _with_pipeline(entry: EntryPoint, source: Source, changes: Sequence[Change]) -> EntryPoint:
+def _with_pipeline(entry: EntryPoint, source: ConfigSource, changes: Sequence[ConfigChange]) -> EntryPoint:
     """Lets the settings choose the pipeline, if the entry point serves both."""
     if entry.pipeline is not None:
         return entry
@@ -130,7 +132,7 @@ def _with_pipeline(entry: EntryPoint, source: Source, changes: Sequence[Change])
     return entry._replace(pipeline="updates" if is_of_updates else "labels")
 
 
-def _in_order(changes: Sequence[Change], entry: EntryPoint) -> list[Change]:
+def _in_order(changes: Sequence[ConfigChange], entry: EntryPoint) -> list[ConfigChange]:
     """Sorts the changes as the steps 4 to 6 do, and gives each option the key that it means in this round."""
     by_key = [change for change in changes if not change.name]
     named = [change._replace(key=entry.key_of_option(change.key)) for change in changes if change.name]
@@ -146,7 +148,7 @@ def _copy(raw: Mapping[str, Any], depth: int = 8) -> dict[str, Any]:
     }
 
 
-def _apply(tree: dict[str, Any], change: Change) -> None:
+def _apply(tree: dict[str, Any], change: ConfigChange) -> None:
     *sections, name = change.key.split(".")
     for depth, section in enumerate(sections, start=1):
         tree = tree.setdefault(section, {})
@@ -161,14 +163,14 @@ def _apply(tree: dict[str, Any], change: Change) -> None:
         tree.pop(excluded_name, None)
 
 
-def _refuse_infinite_epsilon(tree: Mapping[str, Any], call: Call, seed: int | None) -> None:
+def _refuse_infinite_epsilon(tree: Mapping[str, Any], call: RefusedInvocation, seed: int | None) -> None:
     for key, value in flat(tree):
         if key in infinite_epsilon.KEYS and infinite_epsilon.is_infinite(value):
             remedy = infinite_epsilon.remedy(key, call, has_seed=seed is not None)
             raise ConfigurationError(f"{value} given; it must be a finite number above 0; " + remedy, field=key)
 
 
-def _check(tree: dict[str, Any], names: Mapping[str, str], call: Call) -> None:
+def _check(tree: dict[str, Any], names: Mapping[str, str], call: RefusedInvocation) -> None:
     """Gives the values their usual spelling and checks them. ``names`` is as in ``Resolved``."""
     policy = tree.get("policy")
     if isinstance(policy, dict) and isinstance(policy.get("enrolment_key"), str):
@@ -179,7 +181,7 @@ def _check(tree: dict[str, Any], names: Mapping[str, str], call: Call) -> None:
     clusters.settle(tree.get("clusters", {}), overridden=names)
 
 
-def _defaults(tree: Mapping[str, Any], source: Source, typed: set[str], entry: EntryPoint) -> dict[str, Any]:
+def _defaults(tree: Mapping[str, Any], source: ConfigSource, typed: set[str], entry: EntryPoint) -> dict[str, Any]:
     """Returns those defaults of the entry point that apply."""
     values = dict(flat(tree))
     kept = set(typed)
@@ -194,9 +196,9 @@ def _defaults(tree: Mapping[str, Any], source: Source, typed: set[str], entry: E
     return {key: default for key, default in entry.defaults.items() if key not in kept}
 
 
-def _has_smaller_epsilon(source: Source, values: Mapping[str, Any], entry: EntryPoint) -> bool:
+def _has_smaller_epsilon(source: ConfigSource, values: Mapping[str, Any], entry: EntryPoint) -> bool:
     """Returns whether the user's file has a smaller epsilon than the entry point's default."""
-    is_in_file = source.origins.get(EPSILON.key) is Origin.FILE
+    is_in_file = source.origins.get(EPSILON.key) is ValueOrigin.FILE
     default = entry.defaults.get(EPSILON.key)
     return is_in_file and directions.protects_more(EPSILON.key, values.get(EPSILON.key), than=default)
 
@@ -212,17 +214,17 @@ def _built(tree: Mapping[str, Any], *, deployed: bool) -> Config:
 
 
 def _origins(
-    tree: Mapping[str, Any], config: Config, source: Source, defaults: Mapping[str, Any], typed: set[str]
-) -> dict[str, Origin]:
+    tree: Mapping[str, Any], config: Config, source: ConfigSource, defaults: Mapping[str, Any], typed: set[str]
+) -> dict[str, ValueOrigin]:
     """Returns the origin of every value. Each step replaces some of those before it."""
-    origins = dict.fromkeys(KEYS, Origin.DEFAULT)
+    origins = dict.fromkeys(KEYS, ValueOrigin.DEFAULT)
     for key, _ in flat(tree):
-        origins[key] = source.origins.get(key, Origin.DEFAULT)
-    if source.origins.get(CLUSTERS.key) is Origin.CHOSEN and config.clusters.size is None:
-        origins[CLUSTERS.key] = Origin.CHOSEN
+        origins[key] = source.origins.get(key, ValueOrigin.DEFAULT)
+    if source.origins.get(CLUSTERS.key) is ValueOrigin.CHOSEN and config.clusters.size is None:
+        origins[CLUSTERS.key] = ValueOrigin.CHOSEN
     for key in defaults:
         if source.get(key) != value_of(config, key):
-            origins[key] = Origin.DEFAULT
+            origins[key] = ValueOrigin.DEFAULT
     for key in typed:
-        origins[key] = Origin.TYPED
+        origins[key] = ValueOrigin.TYPED
     return origins

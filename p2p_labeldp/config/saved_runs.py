@@ -20,7 +20,7 @@ import msgspec
 from p2p_labeldp._version import __version__
 from p2p_labeldp.config import pixels, tolerated_loss
 from p2p_labeldp.config.fields import dotted
-from p2p_labeldp.config.origins import GIVEN, Origin, flat
+from p2p_labeldp.config.origins import GIVEN, ValueOrigin, flat
 from p2p_labeldp.config.sections import Clusters, Config, Data
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import user_paths
@@ -39,7 +39,7 @@ _MAX_BYTES = 1 << 28  # of a result, which can list every report
 _DEPLOYMENT = "deployment"
 
 
-class _Cluster(msgspec.Struct):
+class _SavedCluster(msgspec.Struct):
     size: int
 
 
@@ -55,7 +55,7 @@ class SavedResult(msgspec.Struct):
     peers: int
     seed: int | None = None
     pipeline: str = "labels"
-    clusters: list[_Cluster] = []
+    clusters: list[_SavedCluster] = []
     accuracy: _Accuracy | float | None = None
     versions: dict[str, str] = {}
     columns: dict[str, Any] | None = None
@@ -96,7 +96,7 @@ class SavedSettings:
     values: dict[str, Any]
     result: SavedResult | None = None
     engine: str | None = None
-    origins: Mapping[str, Origin] | None = None
+    origins: Mapping[str, ValueOrigin] | None = None
     had_real_peers: bool = False
     columns: ColumnRoles | None = None
     earlier_read: tuple[str, ...] = ()
@@ -174,7 +174,7 @@ def parse(text: str, file: Path) -> SavedSettings:
     if result is not None and result.config_hash != _hash(tree):  # edited, so its seed may be that of another run
         result = None
     engine = None if result is None else _engine(file)
-    origins = None if result is None else _decoded(file.with_name(ORIGINS), dict[str, Origin])
+    origins = None if result is None else _decoded(file.with_name(ORIGINS), dict[str, ValueOrigin])
     if origins is not None and dict(flat(tree)).keys() - origins.keys():  # an incomplete record is not trusted
         origins = None
     given = [key for key, origin in (origins or {}).items() if origin in GIVEN]

@@ -15,7 +15,7 @@ from p2p_labeldp.config.uses import Use, Uses
 from p2p_labeldp.user_io.remedies import Wording, with_options
 
 
-class Need(NamedTuple):
+class ScopeNeed(NamedTuple):
     """Something that other settings must provide, so that a key has an effect in the uses ``among``.
 
     ``switch`` is a key whose value 0 leaves the need unmet. Whoever gives that 0, as the first point of a sweep, does
@@ -42,12 +42,12 @@ class Scope:
     """
 
     uses: Uses
-    needs: tuple[Need, ...] = ()
+    needs: tuple[ScopeNeed, ...] = ()
     refused: Uses = frozenset()
     instead: tuple[str, ...] = ()
     advice: Mapping[str, str] = field(default_factory=dict)
 
-    def lacks(self, config: Config, use: Use) -> Need | None:
+    def lacks(self, config: Config, use: Use) -> ScopeNeed | None:
         """Returns the first need that the configuration does not meet in this use."""
         return next((need for need in self.needs if use in need.among and not need.holds(config, use)), None)
 
@@ -75,15 +75,15 @@ _NETWORK = _PEERS | _LEARNER
 _FAULTS = (_RUN | _AUDIT) - _POPULATION
 
 
-def _kinds(*kinds: str) -> Need:
+def _kinds(*kinds: str) -> ScopeNeed:
     """Needs one of these mechanisms. A comparison runs all of them."""
     text = f"`mechanism.kind` {' or '.join(f'`{kind}`' for kind in kinds)}"
-    return Need(text, lambda config, _: config.mechanism.kind in kinds, _LABELS - _COMPARE)
+    return ScopeNeed(text, lambda config, _: config.mechanism.kind in kinds, _LABELS - _COMPARE)
 
 
-def _above_zero(condition: str) -> Need:
+def _above_zero(condition: str) -> ScopeNeed:
     key = f"conditions.{condition}"
-    return Need(f"`{key}`", lambda config, _: getattr(config.conditions, condition) > 0, switch=key)
+    return ScopeNeed(f"`{key}`", lambda config, _: getattr(config.conditions, condition) > 0, switch=key)
 
 
 def _has_images(config: Config) -> bool:
@@ -103,18 +103,18 @@ def _plans_for_losses(config: Config) -> bool:
 
 
 SUMS = ("masked_counts", "masked_feature_sums")
-_TABLE = Need("a table in a file", lambda config, _: config.data.csv is not None)
-_COLUMNS = Need("a table", lambda config, _: config.data.csv is not None or config.data.name in ROWS_IN_PYTHON)
-_IMAGES = Need("an image set", lambda config, _: _has_images(config))
-_OWN_ROWS = Need(
+_TABLE = ScopeNeed("a table in a file", lambda config, _: config.data.csv is not None)
+_COLUMNS = ScopeNeed("a table", lambda config, _: config.data.csv is not None or config.data.name in ROWS_IN_PYTHON)
+_IMAGES = ScopeNeed("an image set", lambda config, _: _has_images(config))
+_OWN_ROWS = ScopeNeed(
     "labelled data, not public rows or a file that `deploy` wrote", lambda _, use: use.source == "data", _LEARNERS
 )
-_UNPLANNED = Need(
+_UNPLANNED = ScopeNeed(
     "a configuration or table, not a file that `deploy` wrote", lambda _, use: use.source != "plan", _LEARNERS
 )
-_MASKS = Need("`updates.masked`", lambda config, _: config.updates.masked, _FEDERATE)
-_NO_MASKS = Need("updates without masks", lambda config, _: not config.updates.masked, _FEDERATE)
-_RESAMPLES = Need("resampling without `permute`", lambda config, _: config.resamples, _LABELS - _COMPARE)
+_MASKS = ScopeNeed("`updates.masked`", lambda config, _: config.updates.masked, _FEDERATE)
+_NO_MASKS = ScopeNeed("updates without masks", lambda config, _: not config.updates.masked, _FEDERATE)
+_RESAMPLES = ScopeNeed("resampling without `permute`", lambda config, _: config.resamples, _LABELS - _COMPARE)
 _OWN_LIMITS = {"learner": "a deployed peer gets its limits from its owner, as options of `peer`"}
 _SIZES = {"measure": Wording("--sizes", python="sizes=") + " decides the clusters"}
 _ALL_MECHANISMS = {"compare": "a comparison runs all mechanisms; leave it out"}
@@ -139,7 +139,7 @@ SCOPES: dict[str, Scope] = {
     **_each("data", "leave_out keep", Scope(_WITH_DATA, (_COLUMNS,))),
     "data.peers": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER),), instead=("exchange.quorum",)),
     "data.test_share": Scope(
-        _WITH_DATA, (_OWN_ROWS, Need("data other than the image sets", lambda config, _: not _has_images(config)))
+        _WITH_DATA, (_OWN_ROWS, ScopeNeed("data other than the image sets", lambda config, _: not _has_images(config)))
     ),
     "data.verify": Scope(_WITH_DATA, (_IMAGES, _UNPLANNED)),
     **_each("clusters", "count size", Scope(_LABELS - _MEASURE, (_UNPLANNED,), advice=_SIZES)),
@@ -149,7 +149,7 @@ SCOPES: dict[str, Scope] = {
     "topology.degree": Scope(
         _PEERS,
         (
-            Need(
+            ScopeNeed(
                 "`topology.kind` `random_regular`, `small_world` or `seeds`",
                 lambda config, _: config.topology.kind in ("random_regular", "small_world", "seeds"),
             ),
@@ -164,18 +164,22 @@ SCOPES: dict[str, Scope] = {
     ),
     "mechanism.target_epsilon": Scope(
         _LABELS,
-        (Need("a mechanism other than `none`", lambda config, _: config.mechanism.kind != "none", _LABELS - _COMPARE),),
+        (
+            ScopeNeed(
+                "a mechanism other than `none`", lambda config, _: config.mechanism.kind != "none", _LABELS - _COMPARE
+            ),
+        ),
         instead=("updates.central_epsilon",),
     ),
     "mechanism.tolerated_loss": Scope(
         _LABELS | _FEDERATE,
         (
-            Need(
+            ScopeNeed(
                 "resampling without `permute`, or a masked mechanism",
                 lambda config, _: config.resamples or config.mechanism.kind in SUMS,
                 _RUN | _LEARNER | _DEPLOY,
             ),
-            Need(
+            ScopeNeed(
                 "`masked_counts`, or resampling with a target epsilon or `conditions.leaving`",
                 lambda config, _: config.mechanism.kind == "masked_counts" or _plans_for_losses(config),
                 _MEASURE,
@@ -199,7 +203,7 @@ SCOPES: dict[str, Scope] = {
         _LABELS | (_AUDIT - _POPULATION),
         (
             _RESAMPLES,
-            Need("`conditions.leaving`", lambda config, _: config.conditions.leaving > 0, _MEASURE & _POPULATION),
+            ScopeNeed("`conditions.leaving`", lambda config, _: config.conditions.leaving > 0, _MEASURE & _POPULATION),
         ),
         refused=_EVERYWHERE - _MEASURE,
     ),
@@ -212,7 +216,11 @@ SCOPES: dict[str, Scope] = {
     **_each("conditions", "message_loss delay region_delay", Scope(_FAULTS, refused=_EVERYWHERE)),
     "conditions.leaving": Scope(
         _RUN | _MEASURE,
-        (Need("real peers, or resampling without `permute`", lambda config, _: config.resamples, _RUN & _POPULATION),),
+        (
+            ScopeNeed(
+                "real peers, or resampling without `permute`", lambda config, _: config.resamples, _RUN & _POPULATION
+            ),
+        ),
         refused=_EVERYWHERE,
         advice={**_POOL, "run": _MASKS_NEED_PEERS},
     ),
@@ -229,7 +237,7 @@ SCOPES: dict[str, Scope] = {
     ),
     "conditions.without_port": Scope(
         _RUN - _POPULATION,
-        (Need("`exchange.mail`", lambda config, _: config.exchange.mail is not None),),
+        (ScopeNeed("`exchange.mail`", lambda config, _: config.exchange.mail is not None),),
         refused=_EVERYWHERE,
     ),
     "policy.epsilon": Scope(
@@ -253,7 +261,7 @@ SCOPES: dict[str, Scope] = {
     **_each("updates", "model sampling_rate rounds max_radius local_steps learning_rate sigma", Scope(_UPDATES)),
     **_each("updates", "epsilon_direction epsilon_magnitude magnitude", Scope(_UPDATES, (_NO_MASKS,))),
     "updates.local_rate": Scope(
-        _UPDATES, (Need("`updates.local_steps` above 1", lambda config, _: config.updates.local_steps > 1),)
+        _UPDATES, (ScopeNeed("`updates.local_steps` above 1", lambda config, _: config.updates.local_steps > 1),)
     ),
     "updates.projection": Scope(_UPDATES, (_NO_MASKS,), refused=_FEDERATE),
     "updates.central_epsilon": Scope(_UPDATES, instead=("mechanism.target_epsilon",)),
@@ -266,7 +274,7 @@ SCOPES: dict[str, Scope] = {
         advice={"federate": Wording("add --set updates.budget=none", python="add updates.budget=none")},
     ),
     "updates.breach_distance": Scope(
-        _FEDERATE, (_NO_MASKS, Need("a built-in data set", lambda config, _: config.data.csv is None))
+        _FEDERATE, (_NO_MASKS, ScopeNeed("a built-in data set", lambda config, _: config.data.csv is None))
     ),
     **_each("updates", "round_seconds poll_seconds", Scope(_UPDATES - _POPULATION)),
     "updates.masked": Scope(_UPDATES),

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 import msgspec
 
 from p2p_labeldp.config import hints, key_checks, saved_runs, saved_sweeps, text_files
-from p2p_labeldp.config.changes import Change
-from p2p_labeldp.config.origins import GIVEN, KEYS, Origin, changed, flat, value_of
+from p2p_labeldp.config.changes import ConfigChange
+from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, changed, flat, value_of
 from p2p_labeldp.config.saved_runs import SavedSettings
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.errors import ConfigurationError, warn_caller
@@ -22,14 +22,14 @@ _ADDED_NAMES = ("mnist", "fashion-mnist")
 """Bundled configurations that came after version 0.9.0. A saved run in a directory of such a name keeps its meaning."""
 
 
-class Source(NamedTuple):
+class ConfigSource(NamedTuple):
     """The ``values`` of a configuration by section, and the ``origins`` that they have if nothing replaces them.
 
     ``header`` has the names of the features in a Python caller's frame, which no file can show.
     """
 
     values: Mapping[str, Any]
-    origins: Mapping[str, Origin]
+    origins: Mapping[str, ValueOrigin]
     text: str = ""
     saved: SavedSettings | None = None
     header: tuple[str, ...] = ()
@@ -37,12 +37,12 @@ class Source(NamedTuple):
     @property
     def is_table(self) -> bool:
         """Whether the user has given only data, so that nothing says how to cluster them."""
-        return self.saved is None and self.origins.get("clusters.count") is Origin.CHOSEN
+        return self.saved is None and self.origins.get("clusters.count") is ValueOrigin.CHOSEN
 
     @property
     def is_plan(self) -> bool:
         """Whether it is the file that ``deploy`` wrote for a learner."""
-        return Origin.PLAN in self.origins.values()
+        return ValueOrigin.PLAN in self.origins.values()
 
     @property
     def described(self) -> str:
@@ -53,7 +53,7 @@ class Source(NamedTuple):
         """Returns the value of a dotted key, or None."""
         return dict(flat(self.values)).get(key)
 
-    def has_table(self, changes: Iterable[Change]) -> bool:
+    def has_table(self, changes: Iterable[ConfigChange]) -> bool:
         """Returns whether it names a table in a file, after these changes."""
         named = [one.key for one in changes if one.key in ("data.csv", "data.name") and one.value is not None]
         return named[-1] == "data.csv" if named else self.get("data.csv") is not None
@@ -64,21 +64,21 @@ class Source(NamedTuple):
         return self.text or "".join(f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in values)
 
 
-WITHOUT_DATA = Source({"data": {"name": "any"}}, {})
+WITHOUT_DATA = ConfigSource({"data": {"name": "any"}}, {})
 """The source of an audit, which makes up its own labels."""
 
 
-def of_values(values: Mapping[str, Any], origin: Origin = Origin.CHOSEN, text: str = "") -> Source:
+def of_values(values: Mapping[str, Any], origin: ValueOrigin = ValueOrigin.CHOSEN, text: str = "") -> ConfigSource:
     """Returns a source whose values all have one origin."""
-    return Source(values, dict.fromkeys(KEYS, origin), text)
+    return ConfigSource(values, dict.fromkeys(KEYS, origin), text)
 
 
-def of_table(**data: str) -> Source:
+def of_table(**data: str) -> ConfigSource:
     """Returns the source for a table in a file. It has one cluster until their number is chosen."""
     return of_values({"data": data, "clusters": {"count": 1}})
 
 
-def read(name_or_path: str | Path) -> Source:
+def read(name_or_path: str | Path) -> ConfigSource:
     """Reads a bundled configuration, a user's file or a saved run."""
     path = locate(name_or_path)
     if name_or_path in known() and os.path.isfile(Path(name_or_path, saved_runs.FILE)):
@@ -95,7 +95,7 @@ def read(name_or_path: str | Path) -> Source:
         problem = f"{str(path)!r} is not valid TOML: {exc}"
         raise saved_runs.other_file(path) or ConfigurationError(problem, field="configuration") from exc
     # The text decides and not the name, because ``deploy`` copies a built-in configuration for its learner.
-    return of_values(values, Origin.BUNDLED if text in _built_in() else Origin.FILE, text)
+    return of_values(values, ValueOrigin.BUNDLED if text in _built_in() else ValueOrigin.FILE, text)
 
 
 def _about_two_meanings(name: str) -> str:
@@ -104,26 +104,26 @@ def _about_two_meanings(name: str) -> str:
     return f"the bundled configuration {name} is used; for the saved run of that name, give ./{name}"
 
 
-def _of_saved_run(saved: SavedSettings) -> Source:
+def _of_saved_run(saved: SavedSettings) -> ConfigSource:
     origins = saved.origins
     if origins is None:
         key_checks.check(saved.values, (), hints.AnyKey())
         origins = guessed_origins(msgspec.convert(saved.values, Config))
         origins.pop("clusters.count", None)  # it can have been suggested
-    origins = {key: Origin.SAVED_RUN if origin in GIVEN else origin for key, origin in origins.items()}
-    return Source(saved.values, origins, saved=saved)
+    origins = {key: ValueOrigin.SAVED_RUN if origin in GIVEN else origin for key, origin in origins.items()}
+    return ConfigSource(saved.values, origins, saved=saved)
 
 
-def guessed_origins(config: Config) -> dict[str, Origin]:
+def guessed_origins(config: Config) -> dict[str, ValueOrigin]:
     """Takes the keys of a configuration without a record for the user's if they differ from their defaults.
 
     If it has the whole timing or the topology of a built-in configuration, it was probably loaded from there.
     """
-    origins = dict.fromkeys(changed(config), Origin.FILE)
+    origins = dict.fromkeys(changed(config), ValueOrigin.FILE)
     for built_in, sections in itertools.product(_built_in().values(), [("exchange.", "network."), "topology."]):
         part = {key: value for key, value in built_in.items() if key.startswith(sections)}
         if all(value_of(config, key) == value for key, value in part.items()):
-            origins |= dict.fromkeys(part, Origin.BUNDLED)
+            origins |= dict.fromkeys(part, ValueOrigin.BUNDLED)
     return origins
 
 

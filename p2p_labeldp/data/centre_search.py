@@ -59,15 +59,15 @@ _USUAL_GAIN = 0.8
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class WeightedRows:
     """The distinct standardised rows, how many members each counts for, and the size that a cluster needs."""
 
     points: Points
     weights: Floats
     size: int
 
-    def select(self, indices: Ids, weight_factor: int = 1) -> Table:
-        return Table(self.points.take(indices, axis=0), weight_factor * self.weights[indices], self.size)
+    def select(self, indices: Ids, weight_factor: int = 1) -> WeightedRows:
+        return WeightedRows(self.points.take(indices, axis=0), weight_factor * self.weights[indices], self.size)
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +105,7 @@ class _Division:
     missing: float
 
     @classmethod
-    def of(cls, table: Table, centres: Centres, candidates: Ids) -> _Division:
+    def of(cls, table: WeightedRows, centres: Centres, candidates: Ids) -> _Division:
         sides = borders.sides_of(table.points, centres.positions, candidates)
         certain_weights = table.weights * ~sides.is_tied  # no cluster can rely on a row that lies on its border
         sizes = np.bincount(centres.cluster[sides.nearest], certain_weights, minlength=centres.count)
@@ -118,7 +118,7 @@ class _Division:
         return self.missing, float(self.sizes @ self.sizes)
 
 
-def search(table: Table, most_centres: int, *, separates_full_points: bool = False) -> Centres:
+def search(table: WeightedRows, most_centres: int, *, separates_full_points: bool = False) -> Centres:
     """Returns centres whose clusters have the size, apart from rounding errors and some that were given up.
 
     A *full* point has enough equal rows for a cluster. With ``separates_full_points``, their clusters are not among
@@ -144,7 +144,7 @@ def search(table: Table, most_centres: int, *, separates_full_points: bool = Fal
     return _balanced(table, centres, effort, most_centres)
 
 
-def _recentred(table: Table, centres: Centres) -> Centres:
+def _recentred(table: WeightedRows, centres: Centres) -> Centres:
     """Evens out the cells a little, and moves each centre to the mean of its cell, as a step of k-means does."""
     candidates = borders.nearby_centres(table.points, centres.positions)
     division = _Division.of(table, centres, candidates)
@@ -158,7 +158,7 @@ def _recentred(table: Table, centres: Centres) -> Centres:
     return Centres(means, centres.cluster)
 
 
-def count_without_dividing(table: Table) -> int:
+def count_without_dividing(table: WeightedRows) -> int:
     """Estimates how many clusters the points can fill. Many equal rows make that fewer, because they overfill some."""
     cumulated = np.cumsum(np.sort(table.weights)[::-1])
     count = 0
@@ -169,7 +169,7 @@ def count_without_dividing(table: Table) -> int:
     return count
 
 
-def _balanced(table: Table, centres: Centres, effort: _Effort, most_centres: int) -> Centres:
+def _balanced(table: WeightedRows, centres: Centres, effort: _Effort, most_centres: int) -> Centres:
     """Moves, adds and removes centres until no cluster is too small, or so few that the ``effort`` gives them up."""
     additions = 0
     missing_before = math.inf  # after the last series of moves, if the same centres have had one
@@ -200,7 +200,7 @@ def _balanced(table: Table, centres: Centres, effort: _Effort, most_centres: int
     return centres
 
 
-def _after_moves(table: Table, division: _Division, candidates: Ids, effort: _Effort) -> _Division:
+def _after_moves(table: WeightedRows, division: _Division, candidates: Ids, effort: _Effort) -> _Division:
     """Returns the best division of a series of moves. That need not be the last, because moves can overshoot."""
     best = division
     centres = division.centres
@@ -222,7 +222,7 @@ def _after_moves(table: Table, division: _Division, candidates: Ids, effort: _Ef
     return best
 
 
-def _moved(table: Table, division: _Division, changes: Floats) -> Centres:
+def _moved(table: WeightedRows, division: _Division, changes: Floats) -> Centres:
     """Moves the centres once, so that the sizes of the clusters change by about these numbers."""
     centres = division.centres
     own = centres.cluster[division.sides.nearest]
@@ -254,7 +254,7 @@ def _adapted(gain: Floats, wanted: Floats, wanted_before: Floats) -> Floats:
     return adapted.clip(0.1, 5)
 
 
-def _with_further_centres(table: Table, division: _Division) -> Centres:
+def _with_further_centres(table: WeightedRows, division: _Division) -> Centres:
     """Gives each cluster that is too small another centre: the mean of the nearest rows that others can spare."""
     centres = division.centres
     size_at_point = division.sizes[centres.cluster[division.sides.nearest]]

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from p2p_labeldp.data import copies, feature_scaling
-from p2p_labeldp.data.centre_search import Table
+from p2p_labeldp.data.centre_search import WeightedRows
 from p2p_labeldp.data.clustering import Floats, Ids, standardise
 from p2p_labeldp.data.equal_parts import Points
 
@@ -36,7 +36,7 @@ class JoinedRows:
         has_raised_unit: Whether the typical rows differ only by rounding, so that the others have given the unit.
     """
 
-    table: Table
+    table: WeightedRows
     repeats: Ids
     mean: Floats
     scale: Floats
@@ -62,7 +62,7 @@ def joined(features: Floats, *, size: int, rescale: bool = True) -> JoinedRows:
     points /= unit
     points.clip(-_FARTHEST, _FARTHEST, out=points)
     points, repeats = _without_twins(points, repeats, size)
-    table = Table(points, np.minimum(repeats, size).astype(np.float64), size)
+    table = WeightedRows(points, np.minimum(repeats, size).astype(np.float64), size)
     return JoinedRows(
         table=table,
         repeats=repeats,

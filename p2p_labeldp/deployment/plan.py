@@ -49,7 +49,7 @@ from p2p_labeldp.experiment import (
     stronger_noise,
     suggested_clusters,
 )
-from p2p_labeldp.experiment.division import Peers
+from p2p_labeldp.experiment.division import PeerOrigin
 from p2p_labeldp.experiment.real_round import public_round, tolerated_colluders
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import Secret, secure
@@ -145,7 +145,7 @@ def _prepare_round(chosen: Config, peers: int, examples: Sequence[ShardContent] 
     config_checks.check_deployable(chosen)
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = with_value(chosen, "network.peers_per_process", peers)
-    prepared = public_round.prepare_deployed(chosen, origin=Peers.DEPLOYED)
+    prepared = public_round.prepare_deployed(chosen, origin=PeerOrigin.DEPLOYED)
     if examples is not None and chosen.clusters.size is not None:
         prepared = _with_clusters_of(examples, prepared, chosen.clusters.size)
     smallest = int(prepared.sizes.min())
@@ -163,10 +163,10 @@ def _with_clusters_of(examples: Sequence[ShardContent], prepared: PreparedRun, s
     check_examples(examples, classes=classes, dimension=split.train_features.shape[1])
     rows = np.array(sorted(example.features for example in examples))  # the order of the files could follow the labels
     config = prepared.config
-    of_size = division.of_given_size(config, rows=len(rows), origin=Peers.DEPLOYED, seed=None)
+    of_size = division.of_given_size(config, rows=len(rows), origin=PeerOrigin.DEPLOYED, seed=None)
     with renaming_field({"features": "--examples"}):
         clustered = fitted_clusters.of_size(rows, size, classes, rescale=not config.clusters.pixels, division=of_size)
-    return preparation.prepare_for(Peers.DEPLOYED, config, engine="processes", seed=None, clustered=clustered)
+    return preparation.prepare_for(PeerOrigin.DEPLOYED, config, engine="processes", seed=None, clustered=clustered)
 
 
 def _shuffle_examples(prepared: PreparedRun, examples: Sequence[ShardContent] | None) -> list[ShardContent]:

@@ -1,8 +1,8 @@
 """Concludes a local run, a real round or a study: trains and tests the model, and builds the ``Result``.
 
 **A new figure of the result goes here.** Add its field to ``Result``, and compute it in ``conclude``. If only the
-source of a round can know it, add it to ``Origin`` instead. The type checker then names each source that must give it.
-``CONTRIBUTING.md`` has the whole recipe.
+source of a round can know it, add it to ``OriginFields`` instead. The type checker then names each source that must
+give it. ``CONTRIBUTING.md`` has the whole recipe.
 """
 
 from collections.abc import Callable
@@ -41,7 +41,7 @@ class TrainingPlan(NamedTuple):
     reading: TableReading | None
 
 
-class Origin(TypedDict):
+class OriginFields(TypedDict):
     """The fields of ``Result`` that only the source of a round knows."""
 
     peers: int
@@ -57,7 +57,7 @@ class Origin(TypedDict):
 
 
 def conclude(
-    plan: TrainingPlan, played: RoundResult, guarantees: Guarantees, origin: Origin, seconds: _Stopwatch
+    plan: TrainingPlan, played: RoundResult, guarantees: Guarantees, origin: OriginFields, seconds: _Stopwatch
 ) -> tuple[Result, Any]:
     """Returns the result of a round, and its model. It asks for the ``seconds`` as soon as the model is tested."""
     config, label_space, prepared, is_deployed, reading = plan

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from p2p_labeldp.common_settings import CLUSTERS
 from p2p_labeldp.config import Config, known, load
 from p2p_labeldp.config.lost_values import MINIMUM_SIZE
-from p2p_labeldp.config.origins import Origin, with_value
+from p2p_labeldp.config.origins import ValueOrigin, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sources import bundled_file
 from p2p_labeldp.data.datasets import Split
@@ -55,7 +55,7 @@ def is_suggested(
         return False
     split = configured_data.split_of(config, seed=resolved.seed, table=table)
     is_open = resolved.has_other_data(len(split.train_labels)) or CLUSTERS.key in resolved.names
-    if is_open and resolved.origins[CLUSTERS.key] is Origin.CHOSEN:
+    if is_open and resolved.origins[CLUSTERS.key] is ValueOrigin.CHOSEN:
         return True
     try:  # some limits, such as that of a cluster's size, show only when the clusters are fitted
         if engine is None:
@@ -81,14 +81,14 @@ def is_suggested(
 def _note_bundled_count(resolved: Resolved, note: Callable[[str], None]) -> None:
     """Says so if the user names a data set, whose bundled configuration has other clusters for resampling."""
     clusters, name, origin = resolved.config.clusters, resolved.config.data.name, resolved.origins["data.name"]
-    is_named = origin in (Origin.FILE, Origin.TYPED) and resolved.source.saved is None
+    is_named = origin in (ValueOrigin.FILE, ValueOrigin.TYPED) and resolved.source.saved is None
     if not is_named or "clusters.pixels" in resolved.given or name not in known():
         return
     bundled = load(bundled_file(name)).clusters
     if bundled.pixels:
         if not clusters.pixels:
             note(f"these clusters do not suit images; `p2p-labeldp run {name}` has better ones")
-    elif origin is Origin.FILE and bundled.count != clusters.count:
+    elif origin is ValueOrigin.FILE and bundled.count != clusters.count:
         note(
             f"clusters.count is {clusters.count} because you gave none, but the bundled configuration {name} has"
             f" {bundled.count}; for the same result, set that key"

@@ -28,7 +28,7 @@ CHANCE_MARGIN = 1.5
 """Ratio of a cluster's planned size to the minimum size, if chance decides how many peers it really gets."""
 
 
-class Peers(Enum):
+class PeerOrigin(Enum):
     """Where the peers of a round come from."""
 
     SIMULATED = auto()
@@ -38,7 +38,7 @@ class Peers(Enum):
     """Real peers with keys of their own, whose copies are even only within chance."""
 
 
-class Limit(NamedTuple):
+class ClusterSizeLimit(NamedTuple):
     """The most ``members`` that a cluster can have, and for what."""
 
     members: int
@@ -49,7 +49,7 @@ class Forced(NamedTuple):
     """A division into copies of a ``size``, because the ``largest`` cluster was above the ``limit``."""
 
     largest: int
-    limit: Limit
+    limit: ClusterSizeLimit
     size: int
 
     def note(self, config: Config, smallest: SmallestRoster) -> str:
@@ -65,18 +65,18 @@ class Forced(NamedTuple):
         return f"{problem}, {outcome}; " + option + " chooses another size"
 
 
-def of_given_size(config: Config, *, rows: int, origin: Peers, seed: int | None) -> Division | None:
+def of_given_size(config: Config, *, rows: int, origin: PeerOrigin, seed: int | None) -> Division | None:
     """Returns how equal ones among so many ``rows`` are divided to get ``clusters.size``; None if they never are."""
     size = config.clusters.size
     return None if size is None else _of_size(config, size, rows=rows, origin=origin, seed=seed)
 
 
-def _of_size(config: Config, size: int, *, rows: int, origin: Peers, seed: int | None) -> Division | None:
-    expected = (config.exchange.quorum or rows) if origin is Peers.INDEPENDENT else rows
+def _of_size(config: Config, size: int, *, rows: int, origin: PeerOrigin, seed: int | None) -> Division | None:
+    expected = (config.exchange.quorum or rows) if origin is PeerOrigin.INDEPENDENT else rows
     if sums_in_one_group(config, expected):
         return None
     minimum_size = max(config.clusters.minimum_size, config.policy.minimum_size)
-    margin = CHANCE_MARGIN if origin is Peers.INDEPENDENT else 1
+    margin = CHANCE_MARGIN if origin is PeerOrigin.INDEPENDENT else 1
     return Division(size=max(size, math.ceil(margin * minimum_size)), peers=expected, seed=seed)
 
 
@@ -86,21 +86,21 @@ def sums_in_one_group(config: Config, peers: int) -> bool:
     return is_masked and masked_counts.is_one_group(config.mechanism.one_group, peers)
 
 
-def limit_of(config: Config, origin: Peers) -> Limit | None:
+def limit_of(config: Config, origin: PeerOrigin) -> ClusterSizeLimit | None:
     """Returns the limit above which a round without a given size is divided.
 
     A simulation has only the limits that hold on every engine, because one seed must give the same reports on all of
     them. The population engine runs larger clusters as they are.
     """
     if config.exchange.mail:
-        return Limit(letters.MAX_MEMBERS, "relaying")
+        return ClusterSizeLimit(letters.MAX_MEMBERS, "relaying")
     if config.exchange.adversary == "malicious":
-        return Limit(roster.MAX_CERTIFIABLE_SIZE, "a round against a malicious learner")
-    if origin is Peers.SIMULATED:
+        return ClusterSizeLimit(roster.MAX_CERTIFIABLE_SIZE, "a round against a malicious learner")
+    if origin is PeerOrigin.SIMULATED:
         return None
     if config.mechanism.kind == masked_counts.KIND.key:
-        return Limit(masked_counts.MAX_GROUP, "a masked sum")
-    return Limit(MAX_CLUSTER_SIZE, "real peers")
+        return ClusterSizeLimit(masked_counts.MAX_GROUP, "a masked sum")
+    return ClusterSizeLimit(MAX_CLUSTER_SIZE, "real peers")
 
 
 def usual_size(config: Config, split: Split, *, peers: int) -> int:
@@ -120,7 +120,7 @@ def usual_size(config: Config, split: Split, *, peers: int) -> int:
 
 
 def within_limit(
-    fitted: Clustered, config: Config, split: Split, *, origin: Peers, seed: int | None
+    fitted: Clustered, config: Config, split: Split, *, origin: PeerOrigin, seed: int | None
 ) -> tuple[Clustered, Forced | None]:
     """Divides the clusters if one is too large and the user has chosen neither their size nor the groups.
 
@@ -147,7 +147,7 @@ def remedy_for_large_cluster(config: Config, split: Split, *, rows: int) -> str:
     if split.train_groups is not None:
         return "divide the largest of the groups"
     size = usual_size(config, split, peers=config.exchange.quorum or rows)
-    limit = limit_of(config, Peers.DEPLOYED)
+    limit = limit_of(config, PeerOrigin.DEPLOYED)
     assert limit is not None
     if size < min(limit.members, config.clusters.size or math.inf):
         option = Wording(f"--cluster-size {size}", python=f"clusters.size={size}", plain=f"clusters.size={size}")

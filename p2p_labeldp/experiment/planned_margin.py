@@ -11,7 +11,7 @@ from p2p_labeldp.errors import ConfigurationError, PrivacyError
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.roster import plan_for
-from p2p_labeldp.results.class_shares import Survey
+from p2p_labeldp.results.class_shares import ShareSurvey
 from p2p_labeldp.results.share_intervals import ReportCounts, noise_reach
 from p2p_labeldp.user_io.wording import counted
 
@@ -61,7 +61,7 @@ def _margin(prepared: PreparedRun, peers: int) -> float:
     flip = plan_for(min(size, _MAX_PLANNED_SIZE), parameters).flip_probability
     num_classes = len(parameters.classes)
     if clusters == 1:
-        return Survey(members=peers, reports=peers, flip_probability=flip, num_classes=num_classes).margin()
+        return ShareSurvey(members=peers, reports=peers, flip_probability=flip, num_classes=num_classes).margin()
     counts = np.zeros((clusters, num_classes), dtype=np.int64)
     counts[:, 0] = size  # only the number of reports matters
     return ReportCounts(counts=counts, members=np.full(clusters, size), flips=np.full(clusters, flip)).margin()

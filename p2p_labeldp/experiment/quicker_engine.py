@@ -22,7 +22,7 @@ _QUICKER = with_options(
 )
 
 
-class Rounds(NamedTuple):
+class RepeatedRounds(NamedTuple):
     """Rounds with the same settings: these settings, the expected size of each cluster, and the number of rounds."""
 
     resolved: Resolved
@@ -30,7 +30,7 @@ class Rounds(NamedTuple):
     trials: int = 1
 
 
-def announce(planned: Sequence[Rounds], *, engine: str, jobs: int = 1) -> None:
+def announce(planned: Sequence[RepeatedRounds], *, engine: str, jobs: int = 1) -> None:
     """Warns if the rounds will take over a minute with so many ``jobs``, although ``population`` could run them all."""
     if not table.named(engine).has_virtual_network or not _peers_only_leave(planned):
         return
@@ -48,7 +48,7 @@ def virtual_seconds(config: Config, sizes: Sequence[float]) -> float:
     return seconds * _IF_CLUSTERS_ARE_LOST if loses_clusters else seconds
 
 
-def _peers_only_leave(planned: Sequence[Rounds]) -> bool:
+def _peers_only_leave(planned: Sequence[RepeatedRounds]) -> bool:
     settings = [one.resolved for one in planned]
     if not any(one.config.conditions.leaving for one in settings):
         return False

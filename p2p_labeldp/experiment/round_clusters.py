@@ -11,7 +11,7 @@ from p2p_labeldp.data.clustering import Clustered, Ids
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.experiment import config_checks, division, fitted_clusters, shared_work, smallest_roster
-from p2p_labeldp.experiment.division import Peers
+from p2p_labeldp.experiment.division import PeerOrigin
 from p2p_labeldp.protocol import manifest_size
 
 
@@ -28,7 +28,7 @@ def form(
     config: Config,
     known: Clustered | None,
     *,
-    origin: Peers,
+    origin: PeerOrigin,
     engine: str,
     seed: int | None,
     public_seed: int,
@@ -49,7 +49,7 @@ def form(
 
     rows = len(clustered.clusters)
     sizes = np.bincount(clustered.clusters, minlength=clustered.clustering.count).astype(np.int64)
-    if origin is Peers.INDEPENDENT and copies.exist(clustered.clustering):  # there can be more copies than rows
+    if origin is PeerOrigin.INDEPENDENT and copies.exist(clustered.clustering):  # there can be more copies than rows
         sizes = copies.expected_sizes(clustered, config.exchange.quorum or rows)
     remedy = division.remedy_for_large_cluster(config, split, rows=rows)
     has_peers = engine_table.named(engine).has_peers
@@ -60,7 +60,9 @@ def form(
     return RoundClusters(clustered, sizes, forced.note(config, smallest))
 
 
-def _fit(split: Split, config: Config, *, origin: Peers, engine: str, seed: int | None, public_seed: int) -> Clustered:
+def _fit(
+    split: Split, config: Config, *, origin: PeerOrigin, engine: str, seed: int | None, public_seed: int
+) -> Clustered:
     """Fitting takes a while, so too many clusters for a manifest are refused first."""
     features = split.train_features
     peers, dimension = features.shape

@@ -22,7 +22,7 @@ from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.experiment.unmixed_columns import ClustersByValue, unmixed_features
 from p2p_labeldp.mechanisms import kinds, masked_counts, uniform_rr
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
-from p2p_labeldp.results.class_shares import ClassShare, Survey, ValueShares
+from p2p_labeldp.results.class_shares import ClassShare, ShareSurvey, ValueShares
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ClusterResult, NoisyReports
 from p2p_labeldp.results.share_intervals import NoisyCounts, ReportCounts
@@ -32,7 +32,7 @@ _MAX_GROUPS = 100  # that get shares of their own
 _LEAST_REPORTING = 1 / 3  # of each pool of a real round; fewer reports can agree on a value by chance
 
 
-class Shares(TypedDict, total=False):
+class ShareFields(TypedDict, total=False):
     """The fields of ``Result`` that hold the shares."""
 
     shares: list[ClassShare]
@@ -49,12 +49,12 @@ def of_round(
     reading: TableReading | None,
     prepared: PreparedRun | None,
     is_deployed: bool,
-) -> Shares:
+) -> ShareFields:
     """Returns the shares of a round; none without reports, or if the bias of its mechanism is not known."""
     noisy = played.noisy
     kind = prepared.kind.key if prepared else config.mechanism.kind
     if kind not in _KINDS or not len(noisy.labels):
-        return Shares()
+        return ShareFields()
     ids = np.flatnonzero(np.bincount(noisy.clusters)).tolist()
     by_id = {cluster.id: cluster for cluster in guarantees["clusters"]}
     clusters = [by_id[cluster] for cluster in ids]
@@ -70,7 +70,7 @@ def of_round(
             part = counts.only(has_value)
             members = int(part.members.sum())
             by_value.append(ValueShares(column=column, value=value, members=members, shares=part.shares(classes)))
-    return Shares(
+    return ShareFields(
         shares=_overall(counts, noisy, classes),
         shares_by_value=by_value,
         pools=[pools.get(cluster, 0) for cluster in by_id],
@@ -81,7 +81,7 @@ def _overall(counts: ReportCounts | NoisyCounts, noisy: NoisyReports, classes: S
     """Returns the shares among all members. A single cluster of resampling has an exact interval."""
     if isinstance(counts, NoisyCounts) or not counts.is_resampled or len(counts.members) > 1:
         return counts.shares(classes)
-    survey = Survey(
+    survey = ShareSurvey(
         members=int(counts.members[0]),
         reports=len(noisy.labels),
         flip_probability=float(counts.flips[0]),

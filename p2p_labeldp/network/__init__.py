@@ -3,7 +3,7 @@
 peers.py                 runs the peers of a process
 collector_host.py        runs the ``Collector`` of a real or a local learner, which receives the reports
 label_peer.py            runs one peer of labels; update_peer.py runs one of private updates
-peer_context.py          what both get from their process
+process_context.py       what both get from their process
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 peer_setup.py            all that a peer of labels needs to join; polling_peer.py has that for one of updates
 reachability.py          lets a peer join only after a request of the learner has reached it

@@ -39,7 +39,7 @@ _SAME_SECONDS = 1e-5  # the ends of the phases can be rounded to six places
 _MOST_NAMED = 4
 
 
-class Change(NamedTuple):
+class ChangedSetting(NamedTuple):
     """A setting, the value that it has now, and the signed value, all as they are printed."""
 
     setting: str
@@ -47,12 +47,12 @@ class Change(NamedTuple):
     signed: str
 
     @classmethod
-    def of(cls, setting: str, given: object, signed: object) -> Change:
+    def of(cls, setting: str, given: object, signed: object) -> ChangedSetting:
         """Returns the change between two values of a setting."""
         return cls(setting, _as_text(given), _as_text(signed))
 
 
-def refusal(changes: Sequence[Change], what: str, further_remedy: str = "") -> ConfigurationError:
+def refusal(changes: Sequence[ChangedSetting], what: str, further_remedy: str = "") -> ConfigurationError:
     """Returns the error for a state file whose ``round`` or ``run`` has other settings."""
     return ConfigurationError(
         f"the state file holds a {what} with other parameters: {listed(changes)}; go back to the signed"
@@ -62,7 +62,7 @@ def refusal(changes: Sequence[Change], what: str, further_remedy: str = "") -> C
     )
 
 
-def listed(changes: Sequence[Change]) -> str:
+def listed(changes: Sequence[ChangedSetting]) -> str:
     """Returns the first few changes as a part of a sentence."""
     texts = [f"{one.setting} is {one.given}, but was signed as {one.signed}" for one in changes[:_MOST_NAMED]]
     if len(changes) > _MOST_NAMED:
@@ -76,7 +76,7 @@ def differing_fields(given: RoundParameters, signed: Manifest) -> list[str]:
     return [name for name in names if getattr(given, name) != getattr(signed, name)]
 
 
-def of_round(given: RoundParameters, signed: Manifest) -> list[Change]:
+def of_round(given: RoundParameters, signed: Manifest) -> list[ChangedSetting]:
     """Returns the changes in a round of labels. A user's own settings come before what follows from them."""
     return [
         *of_fields(given, signed, _KEYS),
@@ -86,23 +86,23 @@ def of_round(given: RoundParameters, signed: Manifest) -> list[Change]:
     ]
 
 
-def of_fields(given: object, signed: object, settings: Mapping[str, str]) -> list[Change]:
+def of_fields(given: object, signed: object, settings: Mapping[str, str]) -> list[ChangedSetting]:
     """Compares attributes of two objects. ``settings`` has the name of the setting for each attribute."""
     values = [(setting, getattr(given, name), getattr(signed, name)) for name, setting in settings.items()]
-    return [Change.of(setting, now, before) for setting, now, before in values if now != before]
+    return [ChangedSetting.of(setting, now, before) for setting, now, before in values if now != before]
 
 
-def of_times(given: RoundParameters, signed: Manifest) -> list[Change]:
+def of_times(given: RoundParameters, signed: Manifest) -> list[ChangedSetting]:
     """Returns the changes of the gossip period, the grace period and the phases."""
     periods = {"gossip_period": "network.gossip_period", "grace_period": "exchange.patience"}
     return [*of_fields(given, signed, periods), *of_deadlines(given.deadlines, signed.deadlines)]
 
 
-def of_deadlines(given: Deadlines, signed: Deadlines) -> list[Change]:
+def of_deadlines(given: Deadlines, signed: Deadlines) -> list[ChangedSetting]:
     """Returns the phases with another length."""
     signed_lengths = signed.lengths()
     return [
-        Change.of(f"exchange.deadlines.{phase}", round(seconds, 6), round(signed_lengths[phase], 6))
+        ChangedSetting.of(f"exchange.deadlines.{phase}", round(seconds, 6), round(signed_lengths[phase], 6))
         for phase, seconds in given.lengths().items()
         if abs(seconds - signed_lengths[phase]) > _SAME_SECONDS
     ]
@@ -110,10 +110,10 @@ def of_deadlines(given: Deadlines, signed: Deadlines) -> list[Change]:
 
 def of_features(
     mean: Sequence[float], scale: Sequence[float], signed_mean: Sequence[float], signed_scale: Sequence[float]
-) -> list[Change]:
+) -> list[ChangedSetting]:
     """Returns the first sign that the learner's table has changed. A manifest has only these summaries of it."""
     if len(mean) != len(signed_mean):
-        return [Change.of("the number of the table's features", len(mean), len(signed_mean))]
+        return [ChangedSetting.of("the number of the table's features", len(mean), len(signed_mean))]
     differing = np.flatnonzero(differing_features(mean, scale, signed_mean, signed_scale))
     if len(differing) == 0:
         return []
@@ -121,30 +121,30 @@ def of_features(
     given, signed = (
         f"{means[first]:.10g} ± {scales[first]:.10g}" for means, scales in ((mean, scale), (signed_mean, signed_scale))
     )
-    return [Change(f"the table has other rows or columns, because its feature {first + 1}", given, signed)]
+    return [ChangedSetting(f"the table has other rows or columns, because its feature {first + 1}", given, signed)]
 
 
-def _of_masking(given: Masking | None, signed: Masking | None) -> list[Change]:
+def _of_masking(given: Masking | None, signed: Masking | None) -> list[ChangedSetting]:
     if given is not None and signed is not None:
         return of_fields(given, signed, _MASKING_KEYS)
     kinds = ["resampling" if masking is None else "masked_counts" for masking in (given, signed)]
-    return [] if given is signed else [Change("mechanism.kind", *kinds)]
+    return [] if given is signed else [ChangedSetting("mechanism.kind", *kinds)]
 
 
-def _of_clustering(given: Mapping[str, Any], signed: Mapping[str, Any]) -> list[Change]:
+def _of_clustering(given: Mapping[str, Any], signed: Mapping[str, Any]) -> list[ChangedSetting]:
     if given == signed:
         return []
     if other_table := of_features(given["mean"], given["scale"], signed["mean"], signed["scale"]):
         return other_table
     centres = [len(one["centroids"]) for one in (given, signed)]
     if centres[0] != centres[1]:
-        return [Change.of("the number of centres (clusters.count or clusters.size)", *centres)]
+        return [ChangedSetting.of("the number of centres (clusters.count or clusters.size)", *centres)]
     counts = [Clustering.from_payload(one).count for one in (given, signed)]
     merged = "the number of clusters after merging (clusters.minimum_size and exchange.quorum)"
     if counts[0] != counts[1]:
-        return [Change.of(merged, *counts)]
+        return [ChangedSetting.of(merged, *counts)]
     hashes = [hashlib.sha256(msgspec.msgpack.encode(one)).hexdigest()[:8] for one in (given, signed)]
-    return [Change("the hash of the clusters (clusters.size, or those in the file of `deploy`)", *hashes)]
+    return [ChangedSetting("the hash of the clusters (clusters.size, or those in the file of `deploy`)", *hashes)]
 
 
 def _as_text(value: object) -> str:

@@ -25,7 +25,7 @@ from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause, warn_ca
 from p2p_labeldp.events import Event, Traffic
 from p2p_labeldp.network import changed_settings, doubtful_date, own_features, stored_columns
 from p2p_labeldp.network.monitoring import operating
-from p2p_labeldp.network.peer_context import HostWatcher
+from p2p_labeldp.network.process_context import HostWatcher
 from p2p_labeldp.network.round_metrics import RoundStatus
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests

@@ -15,9 +15,9 @@ from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejecte
 from p2p_labeldp.network import earlier_questions, leaving, reachability, visits
 from p2p_labeldp.network.manifest_wait import wait_for_round
 from p2p_labeldp.network.peer_causes import explain_outcome
-from p2p_labeldp.network.peer_context import Ending, PeerContext
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
+from p2p_labeldp.network.process_context import Ending, PeerProcessContext
 from p2p_labeldp.protocol.manifest import OpenedManifest, open_manifest, shared_copy
 from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.protocol.peer.checks.colluder_warning import colluder_warning
@@ -30,7 +30,7 @@ SILENT_SECONDS = 60.0  # a restart takes less
 
 
 async def run_label_peer(
-    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.Visit
+    context: PeerProcessContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.VisitWatcher
 ) -> None:
     """Runs the peer until it has an outcome, or pauses as ``visits`` describes. The caller closes ``host``."""
     setup.check_learner(time.time())
@@ -48,7 +48,7 @@ async def run_label_peer(
         _store_and_publish(context, setup, setup.gives_up(*ending))
 
 
-async def _listen(context: PeerContext, setup: PeerSetup, host: Host) -> PeerSetup:
+async def _listen(context: PeerProcessContext, setup: PeerSetup, host: Host) -> PeerSetup:
     """Starts the peer's server. Returns the setup with its port, which the system may have chosen."""
     if context.gateway is not None:
         host.server.start_behind(context.gateway, setup.host, setup.port)
@@ -59,7 +59,7 @@ async def _listen(context: PeerContext, setup: PeerSetup, host: Host) -> PeerSet
 
 
 async def _run_without_port(
-    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.Visit
+    context: PeerProcessContext, setup: PeerSetup, key: SigningKey, host: Host, visit: visits.VisitWatcher
 ) -> None:
     """Runs a deployed outbound-only peer. Only its cluster or the round's time limit can end its round."""
     unstoppable = replace(context, sink=visit, stopped=None)
@@ -88,7 +88,7 @@ async def _run_without_port(
         visit.conclude(setup, host, failure, in_time=in_time, proxy_advice=context.scout.proxy_advice)
 
 
-async def _take_part(context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host) -> Ending | None:
+async def _take_part(context: PeerProcessContext, setup: PeerSetup, key: SigningKey, host: Host) -> Ending | None:
     """Runs the peer's round to its end. Returns the outcome if the peer does not get into a round."""
     try:
         reply = await context.unless_stopped(wait_for_round(context, setup, key))
@@ -120,7 +120,12 @@ async def _take_part(context: PeerContext, setup: PeerSetup, key: SigningKey, ho
 
 
 async def _run_round(
-    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, opened: OpenedManifest, reply: ManifestReply
+    context: PeerProcessContext,
+    setup: PeerSetup,
+    key: SigningKey,
+    host: Host,
+    opened: OpenedManifest,
+    reply: ManifestReply,
 ) -> Ending | None:
     """The part of ``_take_part`` after the peer has read the manifest and resolved its features."""
     manifest = opened.manifest
@@ -157,7 +162,7 @@ async def _run_round(
 
 
 async def _check_reachability(
-    context: PeerContext, setup: PeerSetup, key: SigningKey, host: Host, *, timeout_seconds: float
+    context: PeerProcessContext, setup: PeerSetup, key: SigningKey, host: Host, *, timeout_seconds: float
 ) -> Ending | None:
     """Asks the learner to connect back to the peer. Returns the peer's outcome if it must not join."""
     address = Address(key.peer_id, setup.host, setup.port)
@@ -173,7 +178,7 @@ async def _check_reachability(
     return None
 
 
-def _end_earlier_round(context: PeerContext, setup: PeerSetup, opened: OpenedManifest) -> None:
+def _end_earlier_round(context: PeerProcessContext, setup: PeerSetup, opened: OpenedManifest) -> None:
     """Ends the peer's unfinished round if that is over, so that it does not block the round of ``opened``."""
     events = setup.make_way_for(opened, time.time())
     if not events:
@@ -185,7 +190,7 @@ def _end_earlier_round(context: PeerContext, setup: PeerSetup, opened: OpenedMan
     context.log_once(f"the unfinished round of {label_id[:64]!r} is over, and that label {use}")
 
 
-def _end_expired_round(context: PeerContext, setup: PeerSetup) -> bool:
+def _end_expired_round(context: PeerProcessContext, setup: PeerSetup) -> bool:
     """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
     events = setup.left_behind(time.time())
     if not events:
@@ -197,7 +202,7 @@ def _end_expired_round(context: PeerContext, setup: PeerSetup) -> bool:
     return True
 
 
-def _store_and_publish(context: PeerContext, setup: PeerSetup, events: list[Event]) -> None:
+def _store_and_publish(context: PeerProcessContext, setup: PeerSetup, events: list[Event]) -> None:
     """Final events must be on disk first, or a restart could publish another outcome."""
     for event in events:
         if setup.store is not None:

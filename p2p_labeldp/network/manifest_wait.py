@@ -9,9 +9,9 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.network import simulated_faults, visits
 from p2p_labeldp.network.manifest_request import FIRST_ANSWER_SECONDS, fetch_manifest
-from p2p_labeldp.network.peer_context import PeerContext
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import NOWHERE, PollingPeer
+from p2p_labeldp.network.process_context import PeerProcessContext
 from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
 from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS
@@ -20,7 +20,7 @@ CLOCK_RETRY_SECONDS = 10.0  # retry interval while the learner rejects requests 
 STARTING_SECONDS = 12.0  # that a learner may need to start beside its peers, which is no reason for a warning
 
 
-async def wait_for_round(context: PeerContext, setup: PeerSetup, key: SigningKey) -> ManifestReply:
+async def wait_for_round(context: PeerProcessContext, setup: PeerSetup, key: SigningKey) -> ManifestReply:
     """Requests the manifest of a round of labels, and returns the reply.
 
     A peer with an unfinished round also retries while its clock is skewed, which is common just after a reboot.
@@ -48,7 +48,7 @@ async def wait_for_round(context: PeerContext, setup: PeerSetup, key: SigningKey
         await asyncio.sleep(CLOCK_RETRY_SECONDS)
 
 
-async def wait_for_update_run(context: PeerContext, setup: PollingPeer) -> ManifestReply:
+async def wait_for_update_run(context: PeerProcessContext, setup: PollingPeer) -> ManifestReply:
     """Like ``wait_for_round``. A run of updates has no time limit, so the usual timeout also covers clock skew."""
     timeout_seconds = (setup.patience or context.manifest_timeout) if context.clock is None else NEVER_SECONDS
     until = time.monotonic() + timeout_seconds
@@ -63,7 +63,11 @@ async def wait_for_update_run(context: PeerContext, setup: PollingPeer) -> Manif
 
 
 async def _fetch_manifest(
-    context: PeerContext, setup: PeerSetup | PollingPeer, key: SigningKey, timeout_seconds: float, message: GetManifest
+    context: PeerProcessContext,
+    setup: PeerSetup | PollingPeer,
+    key: SigningKey,
+    timeout_seconds: float,
+    message: GetManifest,
 ) -> ManifestReply:
     request = structs.asdict(message)
     on_wait = setup.on_no_manifest if isinstance(setup, PeerSetup) else None

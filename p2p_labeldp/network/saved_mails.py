@@ -29,7 +29,7 @@ _INLINE_TAG = re.compile(r"</?(?:a|b|code|em|font|i|span|strong|u|wbr)\b[^<>]*>"
 _TAG = re.compile(r"<[^<>]*>")
 
 
-class Part(NamedTuple):
+class EmailPart(NamedTuple):
     """The subject, a text or an attachment of a mail. ``text`` is its ``content`` as a reader sees it."""
 
     content: bytes
@@ -43,7 +43,7 @@ class _ShortFields(Compat32):
         return value[:_MAX_FIELD_LENGTH].encode("ascii", "replace").decode()
 
 
-def parts_of(content: bytes, *, depth: int = 0) -> list[Part]:
+def parts_of(content: bytes, *, depth: int = 0) -> list[EmailPart]:
     """Returns the decoded parts of a mail and of the mails that it forwards; none if it is no readable mail."""
     if encodings.shows_encoding(content):  # an editor has saved it again
         content = encodings.text_of(content, None).encode()
@@ -71,16 +71,16 @@ def _is_mail(message: Message) -> bool:
     return has_letterhead or any(field in message for field in _TECHNICAL_FIELDS)
 
 
-def _decode(mail: Message, depth: int) -> Iterator[Part]:
+def _decode(mail: Message, depth: int) -> Iterator[EmailPart]:
     for message in mail.walk():
         if "subject" in message:
-            yield Part(b"", _decode_field(message["subject"]))
+            yield EmailPart(b"", _decode_field(message["subject"]))
         content = message.get_payload(decode=True)
         if isinstance(content, bytes):
             file_name = _decode_field(message.get_filename(""))
             is_text = message.get_content_maintype() == "text"
             attached_mail = parts_of(content, depth=depth + 1) if file_name else []
-            yield from attached_mail or [Part(content, _text_of(message, content), file_name, is_text)]
+            yield from attached_mail or [EmailPart(content, _text_of(message, content), file_name, is_text)]
 
 
 def _decode_field(value: str) -> str:

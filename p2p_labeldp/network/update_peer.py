@@ -4,12 +4,12 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
 from p2p_labeldp.network.manifest_wait import wait_for_update_run
-from p2p_labeldp.network.peer_context import Ending, PeerContext
 from p2p_labeldp.network.polling_peer import PollingPeer
+from p2p_labeldp.network.process_context import Ending, PeerProcessContext
 from p2p_labeldp.runtime.sockets.host import Host
 
 
-async def run_update_peer(context: PeerContext, setup: PollingPeer, host: Host) -> None:
+async def run_update_peer(context: PeerProcessContext, setup: PollingPeer, host: Host) -> None:
     """Runs the peer until it has an outcome. The caller closes ``host``."""
     context.announce(setup, host)
     ending = await _send_updates(context, setup, host)
@@ -18,7 +18,7 @@ async def run_update_peer(context: PeerContext, setup: PollingPeer, host: Host) 
         context.sink(Ended(peer=setup.name, outcome=outcome, reason=reason))
 
 
-async def _send_updates(context: PeerContext, setup: PollingPeer, host: Host) -> Ending | None:
+async def _send_updates(context: PeerProcessContext, setup: PollingPeer, host: Host) -> Ending | None:
     """Takes part until the run ends. Returns the outcome if the peer does not get into a run."""
     try:
         reply = await context.unless_stopped(wait_for_update_run(context, setup))

@@ -30,7 +30,7 @@ SECONDS_PER_PEER = 1.0  # added for each further peer of the process, because th
 TIMED_OUT = "the learner stopped answering during the visit"
 
 
-class Visit:
+class VisitWatcher:
     """Passes on the events of the peer ``name`` to ``sink``, and notices when the peer has nothing left to do."""
 
     def __init__(self, name: Name, sink: Sink) -> None:

@@ -119,7 +119,7 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
 
 
 @dataclass(slots=True)
-class _Run:
+class _RunIndex:
     """Lookup tables built from a run's events: peer names, cluster members, and who requested whose label."""
 
     names: dict[str, Name] = field(default_factory=dict)
@@ -185,7 +185,7 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
             requested a label from whom.
     """
     events = facts
-    run = _Run()
+    run = _RunIndex()
     for event in events:
         run.take(event)
     unknown = sorted(map(str, party.mates - run.peers))
@@ -206,7 +206,7 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
     return sorted(lines, key=lambda line: (line["at"], line["saw"]))
 
 
-def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
+def _exchanges(run: _RunIndex, party: Adversary) -> Iterator[Line]:
     own = party.mates | ({LEARNER} if party.learner else set())
     for event in run.exchanges:
         ends = {event.peer, run.name_of(event.to)}
@@ -223,7 +223,7 @@ def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
                 yield {"saw": "ask", "at": request.at, "asker": asker, "mate": request.mate}
 
 
-def _rosters(recorded: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
+def _rosters(recorded: Iterable[Event], run: _RunIndex, party: Adversary) -> Iterator[Line]:
     """Yields the rosters that the adversary saw: all if it includes the learner, otherwise those of its members."""
     own_clusters = {run.cluster[member] for member in party.mates if member in run.cluster}
     for event in {event.cluster: event for event in recorded if isinstance(event, events.Signed)}.values():
@@ -241,7 +241,7 @@ def _rosters(recorded: Iterable[Event], run: _Run, party: Adversary) -> Iterator
             }
 
 
-def _requests_and_answers(run: _Run, party: Adversary) -> Iterator[Line]:
+def _requests_and_answers(run: _RunIndex, party: Adversary) -> Iterator[Line]:
     """Yields each label request and answer once, even if both members belong to the adversary."""
     for member in sorted(party.mates, key=str):
         if member in run.requests:
@@ -257,7 +257,7 @@ def _requests_and_answers(run: _Run, party: Adversary) -> Iterator[Line]:
 
 
 def _observation_lines(
-    recorded: Iterable[Event], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
+    recorded: Iterable[Event], run: _RunIndex, party: Adversary, features: dict[Name, tuple[float, ...]]
 ) -> Iterator[Line]:
     origins = {line["asker"]: line["origin"] for line in _requests_and_answers(run, party) if line["saw"] == "box"}
     for event in recorded:

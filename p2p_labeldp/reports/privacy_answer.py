@@ -93,7 +93,7 @@ class Protection:
 
 
 @dataclass(frozen=True, slots=True)
-class Statement:
+class PrivacyClaim:
     """One part of the answer: what holds, and the reason or the numbers behind it."""
 
     claim: str
@@ -103,13 +103,13 @@ class Statement:
         return f"{self.claim}: {self.reason}."
 
 
-_SEVERAL_ROWS = Statement(
+_SEVERAL_ROWS = PrivacyClaim(
     "Some people are protected less",
     "they seem to have several rows, and k rows give up to k times each epsilon, with a larger delta",
 )
 
 
-def several_rows(notes: Iterable[str]) -> Statement | None:
+def several_rows(notes: Iterable[str]) -> PrivacyClaim | None:
     """Returns what a reader must know first, if the ``notes`` on a table warn of several rows of one person."""
     return _SEVERAL_ROWS if about_several_rows(notes) else None
 
@@ -174,31 +174,31 @@ def protections(result: Result) -> list[Protection]:
     return entries
 
 
-def statements(result: Result) -> list[Statement]:
+def statements(result: Result) -> list[PrivacyClaim]:
     """Returns the answer for a round of labels, the most important statement first."""
     claims = decided(result)
     learner = claims.learner
     local = claims.local
     if learner is None:
-        return [Statement("There is no guarantee", "no cluster took part, so no label was released")]
+        return [PrivacyClaim("There is no guarantee", "no cluster took part, so no label was released")]
     if math.isinf(learner.epsilon):
-        return [Statement("The labels are not private", "the learner can learn them")]
+        return [PrivacyClaim("The labels are not private", "the learner can learn them")]
     answer = [] if result.seed is None else [seeded(result.seed, "labels")]
     if limit := several_rows(result.notes):
         answer.append(limit)
     if result.claim:
         return [
             *answer,
-            Statement("No privacy is proved", f"the guarantee of {_format_guarantee(learner)} is {result.claim}"),
+            PrivacyClaim("No privacy is proved", f"the guarantee of {_format_guarantee(learner)} is {result.claim}"),
         ]
     subject, verb = rated_subject(result.seed, result.notes)
     if local is not None and claims.outside_proof:
-        proved = Statement(f"{subject} that is proved {verb} {_rating(local, claims)}", _explain_by_test(local))
+        proved = PrivacyClaim(f"{subject} that is proved {verb} {_rating(local, claims)}", _explain_by_test(local))
         why = "calls between participants could fail in this run, and the proof does not cover that"
         return [
             *answer,
             proved,
-            Statement(f"The smaller {_format_guarantee(learner)} against the learner is not proved", why),
+            PrivacyClaim(f"The smaller {_format_guarantee(learner)} against the learner is not proved", why),
         ]
     whom = claims.whom
     if claims.rule == RULES[None]:
@@ -208,20 +208,20 @@ def statements(result: Result) -> list[Statement]:
         is_as_strong = local.epsilon <= learner.epsilon and local.delta <= learner.delta
         if is_as_strong or epsilon_scale.RANKS[_rating(local, claims)] > epsilon_scale.RANKS[rating]:
             against_all = f"{subject} {verb} {_rating(local, claims)}, whatever all others do"
-            answer.append(Statement(against_all, _explain_by_test(local)))
-            second = Statement(f"There {verb} a second guarantee against the {whom}", _format_guarantee(learner))
+            answer.append(PrivacyClaim(against_all, _explain_by_test(local)))
+            second = PrivacyClaim(f"There {verb} a second guarantee against the {whom}", _format_guarantee(learner))
             return answer if is_as_strong else [*answer, second]
-    answer.append(Statement(f"{subject} {verb} {rating} against the {whom}", _explain_by_test(learner)))
+    answer.append(PrivacyClaim(f"{subject} {verb} {rating} against the {whom}", _explain_by_test(learner)))
     if claims.curator:
-        answer.append(Statement(f"There {verb} none against the curator", "this trusted party sees all true labels"))
+        answer.append(PrivacyClaim(f"There {verb} none against the curator", "this trusted party sees all true labels"))
     elif local is not None:
         answer.append(_with_help(claims, local, verb, open_to_all=bool(result.open_to_all)))
     return answer
 
 
-def seeded(seed: int | None, data: str) -> Statement:
+def seeded(seed: int | None, data: str) -> PrivacyClaim:
     """Says that the ``data`` of a seeded run are not private."""
-    return Statement(f"The {data} are not private", f"anyone who knows seed {seed} can undo the noise")
+    return PrivacyClaim(f"The {data} are not private", f"anyone who knows seed {seed} can undo the noise")
 
 
 def at_one_in_n(epsilon: float, peers: int) -> str:
@@ -232,7 +232,7 @@ def at_one_in_n(epsilon: float, peers: int) -> str:
     )
 
 
-def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: bool) -> Statement:
+def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: bool) -> PrivacyClaim:
     """States what is left if the conditions of the epsilon against the learner alone are not met."""
     case = _HELP.get(claims.mechanism, "the other participants help the learner")
     if kinds.is_masked(claims.mechanism):
@@ -245,7 +245,7 @@ def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: boo
     if open_to_all:
         case = f"the learner adds members of its own, as it could in this open round, or if {case}"
     if math.isinf(local.epsilon):
-        return Statement(f"There {verb} none if {case}", "the learner can then learn the labels")
+        return PrivacyClaim(f"There {verb} none if {case}", "the learner can then learn the labels")
     detections = _detections_in_100(local)
     reason = (
         f"{chances.about_local(local.epsilon, local.delta)}. The same test can then say “yes” up to {detections} times"
@@ -253,7 +253,7 @@ def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: boo
     )
     # "Moderate" would reassure a reader about a guess that can be right 95 times in 100.
     word = "weak" if _rating(local, claims) == "weak" else "weaker"
-    return Statement(f"It {verb} {word} if {case}", reason)
+    return PrivacyClaim(f"It {verb} {word} if {case}", reason)
 
 
 def _explain_by_test(view: ViewResult) -> str:

@@ -51,7 +51,7 @@ class ValueShares(msgspec.Struct, frozen=True, kw_only=True):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Survey:
+class ShareSurvey:
     """A cluster whose ``reports`` each have the flipped label of a random one of its ``members``."""
 
     members: int

@@ -118,7 +118,7 @@ def about_letters(accepted: Guaranteed) -> Iterator[str]:
         )
 
 
-class _Cluster(Protocol):
+class _ClusterGuarantee(Protocol):
     """What a result and a signed statement say about a cluster."""
 
     @property
@@ -131,7 +131,9 @@ class _Cluster(Protocol):
     def adversary(self) -> Adversary | None: ...
 
 
-def of_clusters(clusters: Sequence[_Cluster], *, open_to_all: bool | None, exchange: bool) -> PeerGuarantee | None:
+def of_clusters(
+    clusters: Sequence[_ClusterGuarantee], *, open_to_all: bool | None, exchange: bool
+) -> PeerGuarantee | None:
     """Returns what holds for every peer of these clusters; None if there are none."""
     if not clusters:
         return None

@@ -66,7 +66,7 @@ def timeout(pause: float) -> float:
 
 
 @dataclass(slots=True, eq=False)
-class _Request:
+class _RetriedRequest:
     make: Callable[[], Try | None]
     attempts: int = 0  # since its last reply
     first_at: float = 0.0  # when the first of these attempts was sent
@@ -79,7 +79,7 @@ class _Request:
 
 @dataclass(slots=True)
 class _OpenAttempt:
-    request: _Request
+    request: _RetriedRequest
     then: Continuation
     sent_at: float
     has_left: bool = True
@@ -134,11 +134,13 @@ class Retries:
         self._tail_probe_seconds = tail_probe
         self._tail_probe_alarm = f"{alarm}, early"
 
-        self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
-        self._due: deque[_Request] = deque()
-        self._in_flight: set[_Request] = set()  # requests whose last attempt can still be answered in time
-        self._queued: set[_Request] = set()  # requests whose last attempt is still in the send queue
-        self._failed: dict[_Request, None] = {}  # requests whose last attempt has ended, and that wait for a tick
+        self._open: dict[_RetriedRequest, bool] = {}  # requests without a final reply, and whether each is in `_due`
+        self._due: deque[_RetriedRequest] = deque()
+        self._in_flight: set[_RetriedRequest] = set()  # requests whose last attempt can still be answered in time
+        self._queued: set[_RetriedRequest] = set()  # requests whose last attempt is still in the send queue
+        self._failed: dict[
+            _RetriedRequest, None
+        ] = {}  # requests whose last attempt has ended, and that wait for a tick
         self._alarm_is_paused = False  # whether the alarm is off until there is room in the send queue
         self._has_skipped_tick = False  # whether the latest tick found no room there
         self._answered_attempt_at = -math.inf  # when the latest answered attempt was sent
@@ -155,7 +157,7 @@ class Retries:
         if self._has_skipped_tick:
             for failed in [one for one in self._failed if now >= one.not_before]:
                 self._make_due(failed)
-        request = _Request(make)
+        request = _RetriedRequest(make)
         self._open[request] = True
         self._due.append(request)
         self.note_progress(now)
@@ -172,7 +174,7 @@ class Retries:
         usual = waiting.idle_backoff(waited, kinds=self._request_kinds)
         return max(usual, waiting.long_backoff(waited, mail=self._mail)) if self._mail else usual
 
-    def _cancel_backoff(self, request: _Request, now: float) -> None:
+    def _cancel_backoff(self, request: _RetriedRequest, now: float) -> None:
         """Cancels a request's backoff. If the next tick is far away, it retries at once, but only once per tick.
 
         That attempt cancels the other party's backoff in turn. Without the limit, two parties whose replies are lost
@@ -186,7 +188,7 @@ class Retries:
             self._make_due(request)
             self._send_due(now)
 
-    def _make_due(self, request: _Request) -> None:
+    def _make_due(self, request: _RetriedRequest) -> None:
         self._in_flight.discard(request)
         self._failed.pop(request, None)
         self._open[request] = True
@@ -225,12 +227,12 @@ class Retries:
             self._make_due(request)
         self._send_due(now)
 
-    def _next_attempt_at(self, request: _Request) -> float:
+    def _next_attempt_at(self, request: _RetriedRequest) -> float:
         return (
             request.last_at + self._delay_after_attempt(request) if request in self._in_flight else request.not_before
         )
 
-    def _delay_after_attempt(self, request: _Request) -> float:
+    def _delay_after_attempt(self, request: _RetriedRequest) -> float:
         if self._answered_attempt_at >= request.first_at and request.attempts <= _QUICK_ATTEMPTS:
             grown = min(self._max_backoff, self._retry_interval * BACKOFF_FACTOR ** (request.attempts - 1))
             return max(self._retry_interval, grown, _OVERDUE_FACTOR * self._reply_seconds)
@@ -257,7 +259,7 @@ class Retries:
             self._alarm_is_paused = False
             self._machine.set_alarm(self._alarm, now + self._retry_interval)
 
-    def _send_attempt(self, request: _Request, attempt: Try, now: float) -> None:
+    def _send_attempt(self, request: _RetriedRequest, attempt: Try, now: float) -> None:
         if not request.attempts:
             request.first_at = now
         request.attempts += 1
@@ -278,12 +280,12 @@ class Retries:
             self._queued.add(request)
         self._plan_tail_probe(request, now)
 
-    def _plan_tail_probe(self, request: _Request, now: float) -> None:
+    def _plan_tail_probe(self, request: _RetriedRequest, now: float) -> None:
         if self._tail_probe_seconds is not None and request.attempts == 1 and request.transit is Transit.SENT:
             due_at = now + self._tail_probe_seconds
             self._machine.set_alarm(self._tail_probe_alarm, due_at, partial(self._send_tail_probe, request))
 
-    def _send_tail_probe(self, request: _Request, now: float) -> None:
+    def _send_tail_probe(self, request: _RetriedRequest, now: float) -> None:
         """Repeats a first attempt that is still unanswered. The repeat does not count as an attempt."""
         is_unanswered = request in self._in_flight and request.attempts == 1 and request.transit is Transit.SENT
         attempt = request.make() if is_unanswered and now <= self._last_attempt_at else None
@@ -310,7 +312,7 @@ class Retries:
         self._plan_tail_probe(request, now)
         self._send_due(now)
 
-    def _forget_unsent_attempt(self, request: _Request, now: float) -> None:
+    def _forget_unsent_attempt(self, request: _RetriedRequest, now: float) -> None:
         """Discounts an attempt that failed before it was sent. The next one would fare no better for a while."""
         request.transit = Transit.SENT
         request.attempts = max(request.attempts - 1, 0)
@@ -343,7 +345,7 @@ class Retries:
         if not self._machine.over:
             self._send_due(now)
 
-    def _close_request(self, request: _Request) -> None:
+    def _close_request(self, request: _RetriedRequest) -> None:
         self._open.pop(request, None)
         self._failed.pop(request, None)
         self._queued.discard(request)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from p2p_labeldp.user_io.remedies import Wording, joined
 
 
-class Meaning(NamedTuple):
+class SettingMeaning(NamedTuple):
     """Something that a user may want to set. Its lists of words are separated by spaces.
 
     Args:
@@ -50,50 +50,50 @@ _ACCOUNT = "in resampling, epsilon against members who help the learner comes fr
 )
 
 _OF_FAULTS_AND_NOISE = (
-    Meaning(
+    SettingMeaning(
         "loss message_loss",
         "the share of the messages that are lost",
         ("conditions.message_loss",),
         "packet_loss packet_drop message_drop msg_loss drop lost lossy",
     ),
-    Meaning(
+    SettingMeaning(
         "delay latency",
         "the mean delay of a message in seconds",
         ("conditions.delay",),
         "jitter rtt lag ping straggler slow",
     ),
-    Meaning(
+    SettingMeaning(
         "outage_share",
         "the share of the time for which a peer is offline",
         ("conditions.outage_share",),
         f"outage downtime {_OFFLINE}",
     ),
-    Meaning(
+    SettingMeaning(
         "leaving",
         "the share of the peers that drop out",
         ("conditions.leaving",),
         f"{_DROPPING_OUT} {_OFFLINE} leave leaver crash quit drop straggler {_OF_PEERS} participation turnout",
     ),
-    Meaning(
+    SettingMeaning(
         "tolerated_loss",
         "the share of a cluster that may be missing, which makes nobody leave",
         ("mechanism.tolerated_loss",),
         f"{_DROPPING_OUT} loss tolerance dropout_tolerance max_dropout",
     ),
-    Meaning(
+    SettingMeaning(
         "colluders",
         "the number of members that may help the learner",
         ("mechanism.colluders",),
         f"{_COLLUDING} {_BREAKING_RULES}",
         lead=_ACCOUNT,
     ),
-    Meaning(
+    SettingMeaning(
         "colluding_share colluding",
         "the share of malicious members that masked sums tolerate",
         ("mechanism.colluding_share",),
         f"colluders {_COLLUDING} {_BREAKING_RULES}",
     ),
-    Meaning(
+    SettingMeaning(
         "flip flip_probability",
         "the probability that a label is flipped",
         ("mechanism.flip_probability",),
@@ -104,13 +104,13 @@ _OF_FAULTS_AND_NOISE = (
 
 MEANINGS = (
     *_OF_FAULTS_AND_NOISE,
-    Meaning(
+    SettingMeaning(
         "epsilon target_epsilon max_epsilon",
         "the epsilon to guarantee",
         ("mechanism.target_epsilon", "updates.central_epsilon"),
         "eps ε privacy privacy_budget noise noise_multiplier",
     ),
-    Meaning(
+    SettingMeaning(
         "delta max_delta",
         "the delta of the guarantee",
         ("updates.delta", "mechanism.delta"),
@@ -118,71 +118,73 @@ MEANINGS = (
         lead="in resampling, delta is 1/s^2 for a cluster of s members",
         fallback="cluster_size",
     ),
-    Meaning(
+    SettingMeaning(
         "peers nodes population",
         "the number of peers",
         ("data.peers", "exchange.quorum"),
         "peer node client participant people user parties device sample row",
         fallback="cluster_size",
     ),
-    Meaning(
+    SettingMeaning(
         "cluster_size sizes size members",
         "the number of peers in a cluster",
         ("clusters.size",),
         "group_size cluster_sizes",
     ),
-    Meaning("clusters", "the number of clusters", ("clusters.count",), "cluster k", fallback="cluster_size"),
-    Meaning(
+    SettingMeaning("clusters", "the number of clusters", ("clusters.count",), "cluster k", fallback="cluster_size"),
+    SettingMeaning(
         "minimum_size",
         "the size of the smallest cluster",
         ("clusters.minimum_size",),
         "min_size min_cluster_size minimum_cluster_size",
     ),
-    Meaning(
+    SettingMeaning(
         "adversary rule",
         "the kind of learner, curious or malicious",
         ("exchange.adversary",),
         "threat_model threat attacker trust_learner malicious",
     ),
-    Meaning("trust_learner", words="adversary threat_model threat"),
-    Meaning("mechanism", "the mechanism that protects the labels", ("mechanism.kind",)),
-    Meaning("topology", "the graph of the peers' first contacts", ("topology.kind",), "graph"),
-    Meaning(
+    SettingMeaning("trust_learner", words="adversary threat_model threat"),
+    SettingMeaning("mechanism", "the mechanism that protects the labels", ("mechanism.kind",)),
+    SettingMeaning("topology", "the graph of the peers' first contacts", ("topology.kind",), "graph"),
+    SettingMeaning(
         "model estimator", "the kind of model", ("learner.model", "updates.model"), "base_estimator classifier clf"
     ),
-    Meaning(
+    SettingMeaning(
         "rounds epochs",
         "the number of rounds",
         ("updates.rounds",),
         "round",
         lead="each label is released once, so there is one round; `federate` trains in several",
     ),
-    Meaning(
+    SettingMeaning(
         "sampling_rate",
         "the probability that a peer takes part in a round",
         ("updates.sampling_rate",),
         "participation client_fraction fraction_fit",
     ),
-    Meaning("test_size", "the share of the rows held out", ("data.test_share",), "test_fraction holdout"),
-    Meaning("label y", "the label of each row", ("data.label",), "labels target label_column target_column column"),
-    Meaning(
+    SettingMeaning("test_size", "the share of the rows held out", ("data.test_share",), "test_fraction holdout"),
+    SettingMeaning(
+        "label y", "the label of each row", ("data.label",), "labels target label_column target_column column"
+    ),
+    SettingMeaning(
         "data table file config name_or_path directory",
         words="dataset data_set csv filename path frame df dataframe configuration name",
         fallback="X",
     ),
-    Meaning("X features", words="x"),
-    Meaning("seed random_state seeds", words="random_seed rng"),
-    Meaning("trials", words="repeats repetitions runs"),
-    Meaning("learner", words="server server_address"),
-    Meaning("listen", words="host port address server server_address"),
-    Meaning("settings set overrides", words="options"),
-    Meaning("out", words="output out_dir output_dir directory save save_to"),
+    SettingMeaning("X features", words="x"),
+    SettingMeaning("seed random_state seeds", words="random_seed rng"),
+    SettingMeaning("trials", words="repeats repetitions runs"),
+    SettingMeaning("learner", words="server server_address"),
+    SettingMeaning("listen", words="host port address server server_address"),
+    SettingMeaning("settings set overrides", words="options"),
+    SettingMeaning("out", words="output out_dir output_dir directory save save_to"),
 )
 """If a word has several meanings, their order here is that of the hint."""
 
 
-def _by_word() -> dict[str, list[Meaning]]:
-    found: dict[str, list[Meaning]] = {}
+def _by_word() -> dict[str, list[SettingMeaning]]:
+    found: dict[str, list[SettingMeaning]] = {}
     for meaning in MEANINGS:
         for word in f"{meaning.names} {meaning.words}".split():
             found.setdefault(word, []).append(meaning)
@@ -196,7 +198,7 @@ _AROUND_A_WORD = re.compile(rf"^(n|num|number_of|{_MEASURES})_|_(count|ms|{_MEAS
 _MOST_OFFERS = 2
 
 
-class Offer(NamedTuple):
+class HintOffer(NamedTuple):
     """The ``words`` to type for a meaning, with all that they need. Without words, ``text`` says why there are none."""
 
     words: str = ""
@@ -213,34 +215,34 @@ def bare(name: str) -> str:
     return _AROUND_A_WORD.sub("", name.lower().replace("-", "_").lstrip("_"))
 
 
-def meanings_of(name: str) -> list[Meaning]:
+def meanings_of(name: str) -> list[SettingMeaning]:
     """Returns what a correctly spelt name can mean, the usual meaning first."""
     word = bare(name)
     spellings = (name.lower().replace("-", "_"), word, word.removesuffix("s"))
     return next((WORDS[spelling] for spelling in spellings if spelling in WORDS), [])
 
 
-def meanings_within(name: str) -> list[Meaning]:
+def meanings_within(name: str) -> list[SettingMeaning]:
     """Returns the meanings of the first part of a longer name that is a word for a fault or for noise."""
     word = bare(name).replace("drop_out", "dropout")
     of_parts = (meanings_of(part) for part in word.split("_") if len(part) > 1)
     return next((found for found in of_parts if found and found[0] in _OF_FAULTS_AND_NOISE), [])
 
 
-def offers_for(meanings: Sequence[Meaning], offer_of: Callable[[Meaning], Offer]) -> list[Offer]:
+def offers_for(meanings: Sequence[SettingMeaning], offer_of: Callable[[SettingMeaning], HintOffer]) -> list[HintOffer]:
     """Returns the offer of the usual meaning, even if it has no words, and then the other offers that have some."""
     if not meanings:
         return []
     usual, *others = map(offer_of, meanings)
     if not usual.words and meanings[0].lead:
-        usual = Offer(text=meanings[0].lead)
+        usual = HintOffer(text=meanings[0].lead)
     if not any(offer.words for offer in (usual, *others)) and meanings[0].fallback:
         others = [offer_of(BY_NAME[meanings[0].fallback])]
     accepted = {offer.words: offer for offer in others if offer.words and offer.words != usual.words}
     return [usual, *accepted.values()][:_MOST_OFFERS]
 
 
-def sentence(offers: Sequence[Offer], verb: str) -> str:
+def sentence(offers: Sequence[HintOffer], verb: str) -> str:
     """Returns a hint that begins with the reason why the usual meaning is not offered, if there is one."""
     reasons = [offer.text for offer in offers if offer.text and not offer.words]
     accepted = [offer.explained for offer in offers if offer.words]

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
 
 from p2p_labeldp.user_io import meanings
-from p2p_labeldp.user_io.meanings import Meaning, Offer
+from p2p_labeldp.user_io.meanings import HintOffer, SettingMeaning
 from p2p_labeldp.user_io.remedies import for_python
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -41,7 +41,7 @@ _REMEDIES = {
 """What to do where no argument has the meaning, or where the argument of that name means something else."""
 
 
-class Keys(NamedTuple):
+class ConfigKeyHints(NamedTuple):
     """What a function with a configuration knows about its keys, in one call.
 
     Args:
@@ -50,12 +50,12 @@ class Keys(NamedTuple):
         offer: Takes a meaning and the function's own argument for it, if there is one.
     """
 
-    named: Callable[[str], list[Meaning]]
-    similar: Callable[[str], list[Meaning]]
-    offer: Callable[[Meaning, str | None], Offer]
+    named: Callable[[str], list[SettingMeaning]]
+    similar: Callable[[str], list[SettingMeaning]]
+    offer: Callable[[SettingMeaning, str | None], HintOffer]
 
 
-KeysOfCall: TypeAlias = Callable[[Mapping[str, Any]], Keys]
+KeysOfCall: TypeAlias = Callable[[Mapping[str, Any]], ConfigKeyHints]
 
 
 def check_call(
@@ -111,7 +111,7 @@ def _about_positions(title: str, names: Sequence[str], positional: Collection[st
     return f"{text}; give {'the others' if by_position else 'each'} by name: {', '.join(by_name)}"
 
 
-def _remedy(title: str, unknown: str, names: Sequence[str], keys: Keys | None) -> str:
+def _remedy(title: str, unknown: str, names: Sequence[str], keys: ConfigKeyHints | None) -> str:
     from difflib import get_close_matches  # only now, because every peer imports this module
 
     meant = meanings.meanings_of(unknown)
@@ -131,7 +131,9 @@ def _remedy(title: str, unknown: str, names: Sequence[str], keys: Keys | None) -
     return listed
 
 
-def _by_meaning(title: str, unknown: str, meant: Sequence[Meaning], names: Sequence[str], keys: Keys | None) -> str:
+def _by_meaning(
+    title: str, unknown: str, meant: Sequence[SettingMeaning], names: Sequence[str], keys: ConfigKeyHints | None
+) -> str:
     usual = meant[0].name if meant else meanings.bare(unknown)
     if (title, usual) in _REMEDIES:
         return _REMEDIES[title, usual]
@@ -144,14 +146,14 @@ def _by_meaning(title: str, unknown: str, meant: Sequence[Meaning], names: Seque
     if own is not None and not meanings.meanings_of(unknown):
         return f"give {own}="
 
-    def offer(meaning: Meaning) -> Offer:
+    def offer(meaning: SettingMeaning) -> HintOffer:
         if (title, meaning.name) in _REMEDIES:
-            return Offer()
+            return HintOffer()
         argument = next((f"{name}=" for name in meaning.names.split() if name in names), None)
         if keys is not None:
             return keys.offer(meaning, argument)
         if argument is None and "conditions" in names and meaning.name == "loss":
-            return Offer("conditions={'message_loss': ...}", meaning.text)
-        return Offer() if argument is None else Offer(argument, meaning.text)
+            return HintOffer("conditions={'message_loss': ...}", meaning.text)
+        return HintOffer() if argument is None else HintOffer(argument, meaning.text)
 
     return meanings.sentence(meanings.offers_for(meant, offer), "give")

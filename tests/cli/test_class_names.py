@@ -36,7 +36,9 @@ def instructions(classes, host="host"):
     reading = public_round.numbers(["age"], LabelSpace(classes=classes))
     learner = Address(bytes(32), host, 7800)
     limits = owner_limits.AnnouncedLimits([], [])
-    lines = owner_instructions.lines(owner_instructions.Joining(reading=reading, learner=learner, limits=limits))
+    lines = owner_instructions.lines(
+        owner_instructions.OwnerInstructions(reading=reading, learner=learner, limits=limits)
+    )
     return lines[next(i for i, line in enumerate(lines) if "p2p-labeldp peer" in line) :]
 
 

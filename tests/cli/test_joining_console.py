@@ -11,7 +11,7 @@ from support.rounds.mail_round import MailRound
 
 from p2p_labeldp.cli.joining_console import JoiningConsole
 from p2p_labeldp.cli.typed_lines import TypedLines
-from p2p_labeldp.experiment.real_round.organiser import Organiser, describe
+from p2p_labeldp.experiment.real_round.organiser import OrganiserControl, describe
 from p2p_labeldp.protocol.learner.rosters.early_start import Presence
 
 
@@ -35,7 +35,7 @@ class VirtualHost:
 
 
 def console_of(played, answers, terminal):
-    organiser = Organiser()
+    organiser = OrganiserControl()
     organiser.watch(VirtualHost(played))
     return JoiningConsole(organiser, terminal, None, can_start=True, answer=answers.append)
 

@@ -256,6 +256,11 @@ def test_a_pickle_that_names_an_old_module_loads(old, new, name):
     assert pickle.loads(pickled) is getattr(importlib.import_module(f"p2p_labeldp.{new}"), name)
 
 
+def test_the_default_in_a_pickled_configuration_loads_by_its_old_name():
+    pickled = b"cp2p_labeldp.config.fields\nDefault\n(I1\ntR."  # as protocol 0 writes ``Default(1)``
+    assert pickle.loads(pickled) is config.fields.ConfigDefault.ONE
+
+
 def test_conditions_still_refuse_their_first_key_that_is_set():
     config.Conditions().refuse()
     with pytest.raises(p2p_labeldp.ConfigurationError, match=r"conditions\.delay: 0\.5 given"):

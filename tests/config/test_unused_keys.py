@@ -15,7 +15,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import protection, sources, unused_keys, uses
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
-from p2p_labeldp.config.origins import KEYS, Origin
+from p2p_labeldp.config.origins import KEYS, ValueOrigin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.scopes import SCOPES
@@ -131,7 +131,7 @@ def said_of(settings, use):
     """Returns the warnings, or the error, for these settings on the iris data."""
     chosen = config.from_mapping(IRIS, overrides_of(settings))
     try:
-        return unused_keys.check(Resolved(chosen, dict.fromkeys(settings, Origin.FILE)), use)
+        return unused_keys.check(Resolved(chosen, dict.fromkeys(settings, ValueOrigin.FILE)), use)
     except ConfigurationError as exc:
         return [str(exc)]
 

@@ -142,7 +142,7 @@ EXCEPTIONS = {
         ("data.user_tables.columns.label_column.CLASSES_OPTION", "classes=", "audit() load() run_nodes()"),
     ],
     "only a deployed peer says it, and `take_part` replaces the option": [
-        ("network.peer_context._NOT_LABELS", "--updates", "take_part()"),
+        ("network.process_context._NOT_LABELS", "--updates", "take_part()"),
         ("protocol.peer.peer.NEEDS_A_PORT", "--listen", ANYONE),
     ],
     "only a deployed peer of labels says it, and `shard` adds that the option is one of `peer`": [

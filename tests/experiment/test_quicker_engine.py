@@ -29,7 +29,7 @@ def without_rounds(monkeypatch):
 
 
 def said(*settings, clusters=400, trials=1, engine="virtual", jobs=1):
-    rounds = quicker_engine.Rounds(Resolved.guessed(config.load("iris", settings), 0), [40] * clusters, trials)
+    rounds = quicker_engine.RepeatedRounds(Resolved.guessed(config.load("iris", settings), 0), [40] * clusters, trials)
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         quicker_engine.announce([rounds], engine=engine, jobs=jobs)

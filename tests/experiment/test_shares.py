@@ -17,7 +17,7 @@ from p2p_labeldp.experiment import planned_margin, shares, unmixed_columns
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.reports import shares as share_texts
-from p2p_labeldp.results.class_shares import ClassShare, Survey
+from p2p_labeldp.results.class_shares import ClassShare, ShareSurvey
 from p2p_labeldp.results.result import ClusterResult, NoisyReports
 from p2p_labeldp.results.share_intervals import ReportCounts, noise_reach
 
@@ -58,7 +58,9 @@ def test_a_cluster_counts_by_its_pool_unless_it_has_no_report(event):
 
 def test_one_reporting_cluster_has_the_exact_interval_of_its_pool():
     found = of_real_round([4] * 6, [0, 0, 1, 1, 1, 1], [pooled(1, 12), pooled(4, 9)])
-    assert found["shares"][1].interval == Survey(members=9, reports=6, flip_probability=0, num_classes=2).interval(4)
+    assert found["shares"][1].interval == ShareSurvey(members=9, reports=6, flip_probability=0, num_classes=2).interval(
+        4
+    )
 
 
 def test_one_report_with_another_value_rules_a_column_out():

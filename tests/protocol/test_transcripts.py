@@ -3,7 +3,7 @@
 import pytest
 from support.rounds.transcribed_rounds import FOLDER, ROUNDS, curious_learner, path_of, transcribe
 
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 
 
 def recorded(play):
@@ -21,5 +21,7 @@ def test_every_transcript_belongs_to_a_round():
 
 
 def test_a_transcript_shows_a_changed_protocol(monkeypatch):
-    monkeypatch.setattr(Calls, "_whom_to_call", lambda self: [one for one in self._roster.members if one != self._me])
+    monkeypatch.setattr(
+        MemberCalls, "_whom_to_call", lambda self: [one for one in self._roster.members if one != self._me]
+    )
     assert transcribe(curious_learner) != recorded(curious_learner)

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from p2p_labeldp.results.class_shares import Survey
+from p2p_labeldp.results.class_shares import ShareSurvey
 
 
 def distribution_of_count(survey, holders):
@@ -28,7 +28,7 @@ def distribution_of_count(survey, holders):
     ],
 )
 def test_the_exact_coverage_is_at_least_95_percent_for_every_true_share(members, reports, flip, classes):
-    survey = Survey(members=members, reports=reports, flip_probability=flip, num_classes=classes)
+    survey = ShareSurvey(members=members, reports=reports, flip_probability=flip, num_classes=classes)
     lower, upper = np.array([survey.interval(count) for count in range(reports + 1)]).T
     assert (upper > lower).all()
     for holders in range(members + 1):
@@ -37,11 +37,11 @@ def test_the_exact_coverage_is_at_least_95_percent_for_every_true_share(members,
 
 
 def test_the_estimate_undoes_the_flips():
-    survey = Survey(members=100, reports=100, flip_probability=0.2, num_classes=3)
+    survey = ShareSurvey(members=100, reports=100, flip_probability=0.2, num_classes=3)
     assert [survey.estimate(count) for count in (5, 10, 45, 90)] == pytest.approx([0, 0, 0.5, 1])
 
 
 @pytest.mark.parametrize("members", [100, 10_000, pytest.param(1_000_000, marks=pytest.mark.slow)])
 def test_the_margin_of_a_large_cluster_is_that_of_the_normal_approximation(members):
-    survey = Survey(members=members, reports=members, flip_probability=0.1, num_classes=2)
+    survey = ShareSurvey(members=members, reports=members, flip_probability=0.1, num_classes=2)
     assert survey.margin() == pytest.approx(1.96 * np.sqrt((0.25 + 0.09) / members) / 0.8, rel=0.08)

@@ -51,7 +51,7 @@ UNMARKED = {
     "experiment/real_round/tolerated_colluders.py": ["--colluders", "--max-colluder-epsilon"],
     "optional/updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
     # Texts of events. `take_part` names the arguments.
-    "network/peer_context.py": ["--updates"],
+    "network/process_context.py": ["--updates"],
     "protocol/peer/peer.py": ["--listen"],
     # The same, and the help of the options of limits, and the refusals of `join`.
     "protocol/peer/checks/limits.py": [limit.option for limit in LIMITS],

@@ -13,7 +13,7 @@ from p2p_labeldp.api.common_arguments import changes_of, one_value
 from p2p_labeldp.api.optional.federated_model import FederatedModel
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import repeats, sources
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
@@ -177,7 +177,9 @@ def federate(
     return replace(model, _origins=resolved.origins_json(prepared.config))
 
 
-def _settings_for_rows(source: DataArguments, changes: list[Change], *, public: Any, seed: int | None) -> Resolved:
+def _settings_for_rows(
+    source: DataArguments, changes: list[ConfigChange], *, public: Any, seed: int | None
+) -> Resolved:
     if source.y is None:
         raise ConfigurationError("missing; X needs the label of each row, or name its column with label=", field="y")
     if source.file is not None:

@@ -38,7 +38,7 @@ _IMMUTABLE = (type(None), Number, np.generic, str, bytes, tuple, frozenset, rang
 _ABSENT = object()
 
 
-class Setting(msgspec.Struct):
+class ProgramSetting(msgspec.Struct):
     """A value in the program. ``pickled`` is None if it cannot travel; ``outline`` then shows whether it differs."""
 
     pickled: bytes | None
@@ -63,7 +63,7 @@ def pickled(value: object) -> tuple[bytes, list[str]]:
     return file.getvalue(), pickler.of_main
 
 
-def settings_of(node: type[Node], *, with_main: bool) -> dict[str, Setting]:
+def settings_of(node: type[Node], *, with_main: bool) -> dict[str, ProgramSetting]:
     """Returns what a program can have changed. ``with_main`` says whether the processes import the main script."""
     settings = {}
     for label, (owner, name) in _places(node).items():
@@ -71,14 +71,14 @@ def settings_of(node: type[Node], *, with_main: bool) -> dict[str, Setting]:
             value, _Generator | np.random.SeedSequence | ModuleType
         ):
             continue
-        settings[label] = Setting(None, _outline(value))
+        settings[label] = ProgramSetting(None, _outline(value))
         with suppress(Exception):  # an object's own way to pickle itself can raise anything
             data, of_main = pickled(value)
             settings[label].pickled = data if with_main or not of_main else None
     return settings
 
 
-def apply(node: type[Node], settings: dict[str, Setting]) -> list[str]:
+def apply(node: type[Node], settings: dict[str, ProgramSetting]) -> list[str]:
     """Sets what differs from the program in a freshly imported class. Returns the names of what it has to leave."""
     unapplied = []
     places = _places(node)

@@ -26,7 +26,7 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.engines.link_faults import faults_of
 from p2p_labeldp.errors import ConfigurationError, TransportError, warn_caller
 from p2p_labeldp.events import Ended, Event, Listening, Opened, Outcome
-from p2p_labeldp.optional.nodes.node import Group, NodeMachine
+from p2p_labeldp.optional.nodes.node import NodeGroup, NodeMachine
 from p2p_labeldp.optional.nodes.node_host import NodeHost
 from p2p_labeldp.optional.nodes.virtual_nodes import NodeRun
 from p2p_labeldp.randomness import Stream, node_generator
@@ -64,7 +64,7 @@ class _Shared(msgspec.Struct):
     seed: int | None
     directory: str
     neighbours: list[list[int]] | None
-    settings: dict[str, node_imports.Setting]
+    settings: dict[str, node_imports.ProgramSetting]
 
 
 class _Own(msgspec.Struct):
@@ -222,7 +222,7 @@ class _Zygote:
         value = _unpickle_value(own.value, "values")
         rng = node_generator(run.seed, Stream.GOSSIP, own.index)
         errors: list[Exception] = []
-        group = Group(self._node, run.addresses, run.neighbours)
+        group = NodeGroup(self._node, run.addresses, run.neighbours)
         machine = NodeMachine(self._node, value, own.index, group, rng, run.seconds, on_error=errors.append)
         async with HttpClient(clock=clock) as client, open_sender(network, client, clock, process=own.index) as sender:
             host = NodeHost(key=SigningKey(own.secret), client=sender, codec=group.codec, clock=clock)
@@ -248,7 +248,7 @@ async def _open_the_run() -> None:
     stopped = asyncio.Event()
     clock = process_table.inherited_clock(1)
     assert clock is not None
-    orders.on(orders.Order.STOP, stopped.set)
+    orders.on(orders.LauncherOrder.STOP, stopped.set)
     write_output(f"{Address(bytes(32), sys.argv[3], int(sys.argv[4]))}\n".encode())
     await loop.run_in_executor(None, sys.stdin.buffer.read)
     EventPipe(pipes.descriptor(int(sys.argv[2])))(Opened(peer="learner", id=""))

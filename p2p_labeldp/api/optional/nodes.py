@@ -17,7 +17,14 @@ from p2p_labeldp.api.optional import node_arguments
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller
 from p2p_labeldp.optional.nodes import virtual_nodes
-from p2p_labeldp.optional.nodes.node import Group, Kept, Node, NodeMachine, check_class, warn_of_misspelling
+from p2p_labeldp.optional.nodes.node import (
+    DurableNodeState,
+    Node,
+    NodeGroup,
+    NodeMachine,
+    check_class,
+    warn_of_misspelling,
+)
 from p2p_labeldp.optional.nodes.node_checks import Callback
 from p2p_labeldp.runtime.address import parse_host
 from p2p_labeldp.user_io.plain_values import plain_arguments
@@ -199,7 +206,7 @@ def serve_node(
         raise ConfigurationError(f"none has the id of the key; add {keys.peer_id.hex()}@HOST:PORT", field="nodes")
     errors: list[Exception] = []
     index = ids.index(keys.peer_id)
-    group = Group(node, addresses, node_arguments.neighbours_of(topology, len(addresses)))
+    group = NodeGroup(node, addresses, node_arguments.neighbours_of(topology, len(addresses)))
     warn_of_misspelling(node)
 
     async def serve(machine: NodeMachine) -> None:
@@ -243,7 +250,7 @@ def _bind_of(bind: str | None) -> str | None:
         return as_typed(bind).removeprefix("[").removesuffix("]")
 
 
-class _Forgetful(Kept):
+class _Forgetful(DurableNodeState):
     """Keeps the state of a real node only in memory, and says so at the line that first saves it."""
 
     def save(self, state: bytes) -> None:

@@ -20,9 +20,9 @@ from p2p_labeldp.cli.dialogue import (
     private_answer,
     public_answers,
 )
-from p2p_labeldp.cli.dialogue.preview import Organiser, ask_organiser, parse_organiser
+from p2p_labeldp.cli.dialogue.preview import OrganiserAddress, ask_organiser, parse_organiser
 from p2p_labeldp.cli.dialogue.quoting import quote
-from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
+from p2p_labeldp.cli.dialogue.terminal import DialogueDeclined, Terminal
 from p2p_labeldp.cli.usage.peer import PeerOptions
 from p2p_labeldp.data import copies
 from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
@@ -69,7 +69,7 @@ def run_dialogue(terminal: Terminal, *, address: str | None, tls_authority: str 
     except _Refused as refusal:
         terminal.say(f"{refusal} Nothing was sent.")
         return Exit.REFUSED.value
-    except Declined:
+    except DialogueDeclined:
         terminal.say("Stopped. Nothing was sent.")
         return Exit.REFUSED.value
     except (KeyboardInterrupt, EOFError):
@@ -78,7 +78,7 @@ def run_dialogue(terminal: Terminal, *, address: str | None, tls_authority: str 
         return INTERRUPTED
 
 
-def _fetch_preview(terminal: Terminal, organiser: Organiser) -> preview.Preview:
+def _fetch_preview(terminal: Terminal, organiser: OrganiserAddress) -> preview.Preview:
     def say_why(reason: str) -> None:
         terminal.say(f"No answer yet, so trying for a minute: {quote(reason, _REASON_COLUMNS)}")
         preview.mention_proxy(terminal, organiser.learner, organiser.tls)
@@ -94,7 +94,7 @@ def _fetch_preview(terminal: Terminal, organiser: Organiser) -> preview.Preview:
         raise PeerUnreachable(problem) from exc
 
 
-def _recall_last_answer(terminal: Terminal, organiser: Organiser) -> None:
+def _recall_last_answer(terminal: Terminal, organiser: OrganiserAddress) -> None:
     """Tells a person who returns to a silent learner what has become of their answer."""
     if not own_folder.exists():
         return
@@ -113,11 +113,14 @@ class _Interview:
 
     terminal: Terminal
     folder: own_folder.OwnFolder
-    organiser: Organiser
+    organiser: OrganiserAddress
     shown: preview.Preview
 
     def prepare_peer(self) -> PeerSetup:
-        """Returns the peer that joins the round, or returns to it. Raises ``_Refused`` or ``Declined`` otherwise."""
+        """Returns the peer that joins the round, or returns to it.
+
+        Raises ``_Refused`` or ``DialogueDeclined`` otherwise.
+        """
         past = self.folder.last_round()
         self._refuse_second_turn(past)
         if past is not None and past.is_of(self.shown.opened.round_id):
@@ -181,7 +184,7 @@ class _Interview:
         return self._build_peer(Example(features=features, label=label, label_id=label_id), signed_enrolment)
 
     def _ask_to_leave(self, unfinished: Past) -> None:
-        """Raises ``Declined`` if the earlier round may still run, and the person wants to stay in it."""
+        """Raises ``DialogueDeclined`` if the earlier round may still run, and the person wants to stay in it."""
         label_id = unfinished.joined.label_id
         question = earlier_answers.describe_question(self.folder, label_id)
         if time.time() >= unfinished.joined.over_by or unfinished.is_replaced_by(self.shown.opened, self.folder.keys):
@@ -288,7 +291,9 @@ def _withdraw(terminal: Terminal, *, address: str | None, tls_authority: str | N
             terminal.say(f"{participation.NOT_TOLD} To try again, run `p2p-labeldp peer --leave`.")
 
 
-def _setup_to_leave(folder: own_folder.OwnFolder, past: Past, classes: LabelSpace, organiser: Organiser) -> PeerSetup:
+def _setup_to_leave(
+    folder: own_folder.OwnFolder, past: Past, classes: LabelSpace, organiser: OrganiserAddress
+) -> PeerSetup:
     example = Example(features=(), label=NO_LABEL, label_id=past.joined.label_id)
     round_id = past.joined.round_id
     return participation.build_setup(folder, example, label_space=classes, learner=organiser.learner, round_id=round_id)

@@ -91,7 +91,10 @@ def describe_last_answer(folder: OwnFolder, past: Past) -> str:
 
 
 def choose_label_id(terminal: Terminal, folder: OwnFolder) -> str:
-    """Returns an id that is not spent. If there are earlier answers, it raises ``Declined`` unless this one is new."""
+    """Returns an id that is not spent.
+
+    If there are earlier answers, it raises ``DialogueDeclined`` unless this one is new.
+    """
     label_ids = spent_label_ids(folder)
     if label_ids:
         terminal.say("You have answered these questions. An answer counts even if its round has failed.")

@@ -13,7 +13,7 @@ import math
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
+from p2p_labeldp.cli.dialogue.terminal import DialogueDeclined, Terminal
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE, DIALOGUE_MINIMUM_SIZE
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
@@ -54,7 +54,7 @@ def obstacles(manifest: Manifest) -> list[str]:
 
 
 def ask_to_loosen(terminal: Terminal, manifest: Manifest) -> None:
-    """Raises ``Declined`` unless the round meets each limit, or the person types a number that it meets."""
+    """Raises ``DialogueDeclined`` unless the round meets each limit, or the person types a number that it meets."""
     epsilon = manifest.target_epsilon
     assert epsilon is not None
     size = manifest.minimum_size
@@ -62,14 +62,14 @@ def ask_to_loosen(terminal: Terminal, manifest: Manifest) -> None:
     if epsilon > EPSILON:
         terminal.say(f"This round has epsilon {epsilon!r}, above your limit of {EPSILON:g}. With it, {guessing}.")
         if _ask_number(terminal, "the largest epsilon") < epsilon:
-            raise Declined
+            raise DialogueDeclined
     if size < MINIMUM_SIZE:
         terminal.say(
             f"This round may hide your answer among only {size} people, and your limit is {MINIMUM_SIZE}. Among so"
             f" few, {guessing}, but a single result can reveal much more."
         )
         if _ask_number(terminal, "the fewest people") > size:
-            raise Declined
+            raise DialogueDeclined
 
 
 def agreed_policy(manifest: Manifest) -> Policy:

@@ -30,7 +30,7 @@ _ADDRESS_IN_PUNCTUATION = re.compile(r"\W*(?P<address>\w+@(https://)?(\[[\w:.]+\
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Organiser:
+class OrganiserAddress:
     """How to reach the learner. ``text`` is its address as it was typed."""
 
     text: str
@@ -38,7 +38,7 @@ class Organiser:
     tls: Tls | None
 
 
-def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
+def ask_organiser(terminal: Terminal, tls_authority: str | None) -> OrganiserAddress:
     """Asks until the person gives an address. Quotes, brackets and punctuation around it are dropped."""
     while True:
         text = terminal.ask("The organiser's address: ")
@@ -53,11 +53,11 @@ def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
             return parse_organiser(text, tls_authority)
 
 
-def parse_organiser(text: str, tls_authority: str | None) -> Organiser:
+def parse_organiser(text: str, tls_authority: str | None) -> OrganiserAddress:
     """Returns the organiser with this address, or raises ``ConfigurationError``."""
     learner, is_secure = parse_learner_address(text, "--learner")
     tls = load_peer_tls(None, None, tls_authority, has_port=False, is_secure=is_secure)
-    return Organiser(text=text, learner=learner, tls=tls)
+    return OrganiserAddress(text=text, learner=learner, tls=tls)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -22,7 +22,7 @@ from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer
 from p2p_labeldp.cli.dialogue.quoting import quote_lines
-from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
+from p2p_labeldp.cli.dialogue.terminal import DialogueDeclined, Terminal
 from p2p_labeldp.cli.dialogue.typed_choices import match_choice, simplify, split_words
 from p2p_labeldp.errors import ConfigurationError, PrivacyError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -51,7 +51,7 @@ _ARTICLE_AS_ONE = re.compile(r"\b(un[ae]?|uma?|ein(e[nrs]?)?|een)($| (fois|vez|v
 
 
 def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence[PublicAnswer]) -> None:
-    """Lists all that the organiser will or can learn, and raises ``Declined`` unless the person agrees."""
+    """Lists all that the organiser will or can learn, and raises ``DialogueDeclined`` unless the person agrees."""
     epsilon = manifest.target_epsilon
     size = manifest.minimum_size
     staying = holding_minimum(size, manifest.tolerated_loss)
@@ -76,7 +76,7 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
     terminal.say(f"But the organiser may have one ally among the members. {who} can add one. {_about_ally(manifest)}")
     reply = simplify(terminal.ask("Type 'yes' to accept this (it is not your private answer yet): "))
     if not reply:
-        raise Declined
+        raise DialogueDeclined
     # If people took this prompt for the private question, those whose answer is "no" would visibly stay away.
     while reply not in _CONSENTS:
         terminal.say("This only asks whether you take part. Your private answer comes afterwards, and is hidden.")

@@ -25,7 +25,7 @@ _MIN_COLUMNS = 30
 _REFUSALS = ("", "n", "no", "stop", "quit", "exit")
 
 
-class Declined(Exception):
+class DialogueDeclined(Exception):
     """The person does not want to go on."""
 
 
@@ -91,10 +91,10 @@ class Terminal:
         return rest
 
     def ask_or_stop(self, prompt: str) -> str:
-        """Returns the simplified reply. Raises ``Declined`` only for Enter or a clear no, and not for a slip."""
+        """Returns the simplified reply. Raises ``DialogueDeclined`` only for Enter or a clear no, not for a slip."""
         reply = simplify(self.ask(prompt))
         if reply in _REFUSALS:
-            raise Declined
+            raise DialogueDeclined
         return reply
 
     def require(self, word: str, purpose: str) -> None:

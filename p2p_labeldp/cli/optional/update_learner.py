@@ -59,7 +59,7 @@ def lead(
 
     def invite(address: Address, parameters: FederationTerms) -> None:
         report_epsilon, total_epsilon = deployed_learner.local_epsilons(parameters)
-        joining = owner_instructions.Joining(
+        joining = owner_instructions.OwnerInstructions(
             reading=run.public.reading,
             learner=address,
             limits=owner_limits.of_updates(report_epsilon=report_epsilon, total_epsilon=total_epsilon),

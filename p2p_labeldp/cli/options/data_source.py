@@ -11,10 +11,10 @@ import typer
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
 from p2p_labeldp.config import Config, protection, sources
-from p2p_labeldp.config.changes import Change, parsed
+from p2p_labeldp.config.changes import ConfigChange, parsed
 from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
-from p2p_labeldp.config.origins import DEFAULTS, KEYS, Origin
+from p2p_labeldp.config.origins import DEFAULTS, KEYS, ValueOrigin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
@@ -172,7 +172,7 @@ class TableOptions:
         """The values of ``--label`` before its last one."""
         return (self.earlier or {}).get("--label", ())
 
-    def with_earlier(self, changes: Sequence[Change]) -> list[Change]:
+    def with_earlier(self, changes: Sequence[ConfigChange]) -> list[ConfigChange]:
         """Puts the earlier values of each option that was typed several times before its change."""
         all_changes = []
         for change in changes:
@@ -198,7 +198,7 @@ class TableOptions:
         seed: int | None,
         overrides: list[str] | None,
         command: str = "run",
-        more: Sequence[Change] = (),
+        more: Sequence[ConfigChange] = (),
         engine: str | None = None,
     ) -> Subject:
         """Checks the options and returns the configuration that they select.
@@ -226,7 +226,8 @@ class TableOptions:
 
         of_table = {**OF_A_TABLE, "data.csv": csv_name}
         reading = [
-            Change(f"data.{name}", value, of_table[f"data.{name}"]) for name, value in {"csv": csv, **data}.items()
+            ConfigChange(f"data.{name}", value, of_table[f"data.{name}"])
+            for name, value in {"csv": csv, **data}.items()
         ]
         reading = self.with_earlier(reading)
         settings = self.with_earlier(settings)
@@ -235,16 +236,16 @@ class TableOptions:
             title=title,
             config=resolved.config,
             own=own,
-            fixed=not own or resolved.origins[CLUSTERS.key] is not Origin.CHOSEN,
+            fixed=not own or resolved.origins[CLUSTERS.key] is not ValueOrigin.CHOSEN,
             seed=resolved.seed,
             options={**OF_ROUNDS, **({**of_table, **OF_BOTH} if own else {}), **resolved.names},
             changes=[change.override for change in resolved.changes if not (own and change in reading)],
             resolved=resolved,
         )
 
-    def changes(self) -> list[Change]:
+    def changes(self) -> list[ConfigChange]:
         """Returns the options for clusters and epsilon, for the resolver."""
-        return [Change(one.key, getattr(self, one.name), one.option) for one in (CLUSTERS, CLUSTER_SIZE, EPSILON)]
+        return [ConfigChange(one.key, getattr(self, one.name), one.option) for one in (CLUSTERS, CLUSTER_SIZE, EPSILON)]
 
     def _check_reading_options(self, configuration: str, *, has_table: bool) -> None:
         """Refuses these options if the configuration has no table. Otherwise they apply, as its notes advise."""

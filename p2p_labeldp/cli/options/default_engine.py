@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.changes import as_options
-from p2p_labeldp.config.fields import Default
+from p2p_labeldp.config.fields import ConfigDefault
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table
@@ -31,7 +31,7 @@ _VIRTUAL_PEER_BYTES = 300_000
 _CALLING_PEER_BYTES = 800_000
 
 
-class Choice(NamedTuple):
+class EngineChoice(NamedTuple):
     """An engine, the configuration to run on it, and a note for the user if either is not the usual one."""
 
     engine: str
@@ -49,7 +49,7 @@ def choose_and_announce(source: Subject, use: Use, *, peers: int, is_watched: bo
     return engine, config
 
 
-def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> Choice:
+def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> EngineChoice:
     """Chooses the engine for so many peers. ``use`` names the command, and ``is_watched`` stands for ``--dashboard``.
 
     Raises:
@@ -60,7 +60,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
     limits = machine_limits.read()
     exceeds_limit = config.data.csv is not None and peers > table.MAX_PROCESSES * setting
     if not exceeds_limit and _starts_as_processes(limits, peers, setting):
-        return Choice("processes", config)
+        return EngineChoice("processes", config)
 
     if is_watched or config.network.clock == "real":
         return _on_shared_processes(config, limits, peers, needed_by="--dashboard" if is_watched else "network.clock")
@@ -82,7 +82,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
     settings = fitting.settings_that_fit(peers=peers, packed=setting)
     if settings and config.mechanism.kind in RUN_BY_PEERS:
         note += "; for real processes, add " + " or ".join(map(_as_typed, settings))
-    return Choice(engine, config, note)
+    return EngineChoice(engine, config, note)
 
 
 def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject) -> tuple[T, str]:
@@ -112,13 +112,13 @@ def can_fall_back(engine: str, source: Subject) -> bool:
 
 def _starts_as_processes(limits: MachineLimits, peers: int, setting: int) -> bool:
     """Whether the peers fit, or the user has asked for processes by saying how the peers share them."""
-    return not isinstance(setting, Default) or fitting.shortage(limits, peers, setting) is None
+    return not isinstance(setting, ConfigDefault) or fitting.shortage(limits, peers, setting) is None
 
 
-def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, needed_by: str) -> Choice:
+def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, needed_by: str) -> EngineChoice:
     setting = config.network.peers_per_process
     packed = sharing.in_few_processes(peers)
-    if not isinstance(setting, Default) or fitting.shortage(limits, peers, packed):
+    if not isinstance(setting, ConfigDefault) or fitting.shortage(limits, peers, packed):
         remedies = "".join(f", or {_as_typed(one)}" for one in fitting.settings_that_fit(peers=peers, packed=setting))
         raise ConfigurationError(
             f"given, which needs real processes, but {peers:,} peers are too many for them; leave it out{remedies}",
@@ -129,7 +129,7 @@ def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, n
         f"{peers:,} peers are too many for a process each, and {needed_by} needs real processes, so they share"
         f" {sharing.processes(peers, packed)}; the round is much faster without it"
     )
-    return Choice("processes", shared, note)
+    return EngineChoice("processes", shared, note)
 
 
 def _most_virtual_peers(config: Config, limits: MachineLimits) -> float:

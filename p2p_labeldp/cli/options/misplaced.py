@@ -11,13 +11,13 @@ from typing import Any
 
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import grid, hints, resolver, sources
-from p2p_labeldp.config.changes import Change, parsed
+from p2p_labeldp.config.changes import ConfigChange, parsed
 from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
-from p2p_labeldp.config.hint_checks import Call
+from p2p_labeldp.config.hint_checks import RefusedInvocation
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import meanings
-from p2p_labeldp.user_io.meanings import Meaning, Offer
+from p2p_labeldp.user_io.meanings import HintOffer, SettingMeaning
 from p2p_labeldp.user_io.remedies import Wording
 
 _ELSEWHERE = {
@@ -59,7 +59,7 @@ def advice_for(unknown: str, *, command: str, options: Collection[str], given: M
         return _ELSEWHERE[name]
     call = _call(command, given) if "--set" in options else None
 
-    def by_meaning(meant: Sequence[Meaning]) -> str:
+    def by_meaning(meant: Sequence[SettingMeaning]) -> str:
         if meant and (command, meant[0].name) in _IN_COMMANDS:
             return _IN_COMMANDS[command, meant[0].name]
         offers = meanings.offers_for(meant, lambda meaning: _offer(meaning, command, options, call))
@@ -78,25 +78,27 @@ def command_for(word: str) -> str | None:
     return _COMMANDS.get(word)
 
 
-def _offer(meaning: Meaning, command: str, options: Collection[str], call: Call | None) -> Offer:
+def _offer(
+    meaning: SettingMeaning, command: str, options: Collection[str], call: RefusedInvocation | None
+) -> HintOffer:
     """Offers the command's own option for a meaning, or else a key. A command without a configuration has no call."""
     if (command, meaning.name) in _IN_COMMANDS:
-        return Offer()
+        return HintOffer()
     by_name = {_OTHER_SENSES.get((command, option), option[2:].replace("-", "_")): option for option in options}
     own = next((by_name[name] for name in meaning.names.split() if name in by_name), None)
     if call is None or (own is not None and not call.reads_any(meaning.keys)):
-        return Offer() if own is None else Offer(own, meaning.text)
+        return HintOffer() if own is None else HintOffer(own, meaning.text)
     option_of = {call.entry.key_of_option(one.key): by_name[one.name] for one in SETTINGS if one.name in by_name}
     for_any_key = None if own in option_of.values() else own  # --model of `deploy` does not set updates.model
     return hints.offer(meaning, call, lambda key: for_any_key or option_of.get(key, f"--set {key}=VALUE"))
 
 
-def _call(command: str, given: Mapping[str, Any]) -> Call:
+def _call(command: str, given: Mapping[str, Any]) -> RefusedInvocation:
     """Returns the settings of a command, as far as they can be read."""
     entry = ENTRY_POINTS["learner" if command == "manifest" else command].on(given.get("engine"))
     name = given.get("csv") or given.get("configuration")
     source = sources.WITHOUT_DATA
-    changes: list[Change] = []
+    changes: list[ConfigChange] = []
     with suppress(ConfigurationError):
         changes += map(parsed, given.get("overrides") or ())
         varied = [parsed(text.partition(",")[0]) for text in given.get("vary") or ()]

@@ -13,7 +13,7 @@ from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.network.options import policy_of as policy_of
-from p2p_labeldp.protocol.peer.checks.limit_declaration import Limit
+from p2p_labeldp.protocol.peer.checks.limit_declaration import LimitDeclaration
 from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS, fields_of
 from p2p_labeldp.results.epsilon_scale import NEGLIGIBLE_ABOVE
 
@@ -27,7 +27,7 @@ def _option(argument: str) -> Any:
     return typer.Option(limit.option, metavar=limit.metavar, help=limit.help)
 
 
-def group_of(limits: Iterable[Limit]) -> Any:
+def group_of(limits: Iterable[LimitDeclaration]) -> Any:
     """Returns a dataclass that has the option of each of these limits."""
     options = [(name, Annotated[kind, _option(name)], default) for name, kind, default in fields_of(limits)]
     return make_dataclass("LimitOptions", options, frozen=True, slots=True, kw_only=True)

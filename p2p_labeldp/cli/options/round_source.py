@@ -19,7 +19,7 @@ from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
 from p2p_labeldp.config import Config, canonical_json, protection, sources, unused_keys
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
-from p2p_labeldp.config.origins import Origin, with_value
+from p2p_labeldp.config.origins import ValueOrigin, with_value
 from p2p_labeldp.config.pipelines import UPDATES_SUFFIX, not_for_labels
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
@@ -166,7 +166,7 @@ class CommandSource:
     def _deployed(self) -> tuple[PublicPlan, Resolved]:
         """The round in a file of ``deploy``, with the command's changes, and its settings."""
         public = _load(self.kind).read(self.name)
-        source = sources.of_values(msgspec.json.decode(canonical_json(public.config)), Origin.PLAN)
+        source = sources.of_values(msgspec.json.decode(canonical_json(public.config)), ValueOrigin.PLAN)
         changes = [*map(parsed, self.overrides or ()), *self.settings.changes(), *self.options.changes()]
         changes = self.options.with_earlier(changes)
         entry = ENTRY_POINTS["learner"]._replace(pipeline=self.kind)

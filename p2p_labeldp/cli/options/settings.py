@@ -8,7 +8,7 @@ import typer
 from p2p_labeldp.cli.options.accounted_round import Adversary as Adversary
 from p2p_labeldp.common_settings import ADVERSARY, FLIP, LOSS, MODEL, PEERS
 from p2p_labeldp.config import ModelName
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 
 Peers = Annotated[
     int | None, typer.Option(*PEERS.options, metavar="N", help="Number of peers. Default: one for each training row.")
@@ -35,6 +35,8 @@ class Settings:
     model: Model = None
     loss: Loss = None
 
-    def changes(self) -> list[Change]:
+    def changes(self) -> list[ConfigChange]:
         """Returns these options for the resolver."""
-        return [Change(one.key, getattr(self, one.name), one.option) for one in (PEERS, FLIP, ADVERSARY, MODEL, LOSS)]
+        return [
+            ConfigChange(one.key, getattr(self, one.name), one.option) for one in (PEERS, FLIP, ADVERSARY, MODEL, LOSS)
+        ]

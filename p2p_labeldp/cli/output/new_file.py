@@ -21,7 +21,7 @@ _PAGE_HEAD_BYTES = 512  # the pages of every version have their policy within th
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class NewFileKind:
     """What a file holds: its ``name`` in a message, and its usual ``ending``.
 
     Any name fits a file that only this package reads.
@@ -31,13 +31,13 @@ class Kind:
     ending: str
 
 
-PAGE = Kind("an HTML page", ".html")
-TABLE = Kind("CSV text, which spreadsheets open", ".csv")
-EXAMPLE = Kind("an example", ".json")
-KEY = Kind("a secret key", ".key")
-ENROLMENT = Kind("an enrolment", ".enrolment")
-MANIFEST = Kind("a manifest", ".manifest")
-INVITATION = Kind("an invitation", ".invite")
+PAGE = NewFileKind("an HTML page", ".html")
+TABLE = NewFileKind("CSV text, which spreadsheets open", ".csv")
+EXAMPLE = NewFileKind("an example", ".json")
+KEY = NewFileKind("a secret key", ".key")
+ENROLMENT = NewFileKind("an enrolment", ".enrolment")
+MANIFEST = NewFileKind("a manifest", ".manifest")
+INVITATION = NewFileKind("an invitation", ".invite")
 
 
 def warn_about_secrets(path: str) -> None:
@@ -66,7 +66,7 @@ def mode_of_copy(source: str, file: str) -> int:
     return mode
 
 
-def check(file: str, *, field: str, kind: Kind | None = None) -> None:
+def check(file: str, *, field: str, kind: NewFileKind | None = None) -> None:
     """Refuses a name that ``write`` would refuse. A command calls it before long work."""
     if os.path.lexists(file) and not (kind is PAGE and _is_replaceable(file, field)):
         other = ", and is not a page that this program wrote" if kind is PAGE else ""
@@ -81,7 +81,7 @@ def check(file: str, *, field: str, kind: Kind | None = None) -> None:
         )
 
 
-def write(file: str, content: bytes, *, mode: int, field: str, kind: Kind | None = None) -> None:
+def write(file: str, content: bytes, *, mode: int, field: str, kind: NewFileKind | None = None) -> None:
     """Writes a file completely or not at all, with the permissions ``mode``. Errors name the option ``field``."""
     check(file, field=field, kind=kind)
     with refusing_path(file, "written to", field=field):

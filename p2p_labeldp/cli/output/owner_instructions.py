@@ -39,7 +39,7 @@ _EVERY_INTERFACE = ("0.0.0.0", "::")  # noqa: S104  they are only compared
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Joining:
+class OwnerInstructions:
     """What an owner must know to join a round.
 
     Args:
@@ -74,7 +74,7 @@ class Joining:
 def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool, least_flip: float) -> list[str]:
     """Returns the lines for a round of labels: for owners with a file, and with a table also for the dialogue."""
     parameters = prepared.deployed_parameters
-    joining = Joining(
+    joining = OwnerInstructions(
         reading=public_round.reading_of(prepared),
         learner=learner,
         limits=owner_limits.of_labels(parameters, least_flip),
@@ -89,12 +89,12 @@ def for_labels(prepared: PreparedRun, learner: Address, *, has_tls: bool, least_
     return [*lines(joining), *offer_dialogue(parameters, joining.reading.columns, learner, has_tls=has_tls)]
 
 
-def lines(joining: Joining) -> list[str]:
+def lines(joining: OwnerInstructions) -> list[str]:
     """Returns the lines to print."""
     return list(_for_a_table(joining) if joining.data_set is None else _for_bundled_data(joining))
 
 
-def _for_bundled_data(joining: Joining) -> Iterator[str]:
+def _for_bundled_data(joining: OwnerInstructions) -> Iterator[str]:
     """Yields the steps for a person who tries a round, and so starts all its peers."""
     yield "to try this round, first write an example for each peer:"
     yield _command(joining, f"examples {joining.data_set} --peers {max(joining.peers, 2)} --out people")
@@ -105,7 +105,7 @@ def _for_bundled_data(joining: Joining) -> Iterator[str]:
     yield f"  Do the same with people/1.json{',' if port else ' and'} 1.key{port}, and so on."
 
 
-def _for_a_table(joining: Joining) -> Iterator[str]:
+def _for_a_table(joining: OwnerInstructions) -> Iterator[str]:
     """Yields the steps that the organiser sends to the owners."""
     yield "send the following to every owner who takes part with a file:"
     yield from _example(joining.reading)
@@ -151,7 +151,7 @@ def _allowed_values(reading: TableReading) -> Iterator[str]:
         yield f"  {which} is a number without a unit, or null if unknown. Your peer says if one is unusual."
 
 
-def _key_and_command(joining: Joining, *, example: str, name: str) -> Iterator[str]:
+def _key_and_command(joining: OwnerInstructions, *, example: str, name: str) -> Iterator[str]:
     """Yields the command for a key, what else must be prepared, and the peer's command. ``name`` begins each file's."""
     classes = class_lists.as_list(joining.reading.classes)
     words = [f"peer {example} --key {name}.key --classes {_quote_for_any_shell(classes)}"]
@@ -185,7 +185,7 @@ def _key_and_command(joining: Joining, *, example: str, name: str) -> Iterator[s
     yield from _lines_for_windows(classes)
 
 
-def _command(joining: Joining, arguments: str) -> str:
+def _command(joining: OwnerInstructions, arguments: str) -> str:
     """Returns a line to paste. For peers on this computer, it names the program in the way that works here."""
     return f"{TO_COPY}{next_commands.command_line([]) if joining.is_local else 'p2p-labeldp'} {arguments}"
 

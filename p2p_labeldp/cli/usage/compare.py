@@ -16,7 +16,7 @@ from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import epsilon_list
-from p2p_labeldp.config.changes import Change, parsed
+from p2p_labeldp.config.changes import ConfigChange, parsed
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
@@ -58,7 +58,7 @@ class ComparedTable(data_source.TableOptions):
     ]
 
 
-class _Settings(Settings):
+class _CompareSettings(Settings):
     flip: None  # all mechanisms get the same epsilon
     loss: None
 
@@ -67,7 +67,7 @@ class _Settings(Settings):
 class CompareOptions(Options):
     configuration: data_source.Configuration = None
     table: ComparedTable
-    settings: _Settings
+    settings: _CompareSettings
     epsilons: Annotated[
         str | None, typer.Option(metavar="E,E,...", help="Several epsilons, to draw the accuracy against them.")
     ] = None
@@ -103,7 +103,7 @@ class CompareOptions(Options):
     @cached_property
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options. Of ``--epsilons``, it has the smallest."""
-        more = [*self.settings.changes(), Change(EPSILON.key, min(self.epsilon_list, default=None), "--epsilons")]
+        more = [*self.settings.changes(), ConfigChange(EPSILON.key, min(self.epsilon_list, default=None), "--epsilons")]
         return self.table.subject(
             self.configuration, seed=self.seed, overrides=self.overrides, command="compare", more=more
         )

@@ -6,7 +6,7 @@ from typing import Annotated, Any, TypeAlias
 
 import typer
 
-from p2p_labeldp.cli.help_layout import Group, Layout
+from p2p_labeldp.cli.help_layout import CommandGroup, Layout
 from p2p_labeldp.cli.options.data_source import READING_OPTIONS, Configuration, Overrides, TableOptions
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
@@ -92,7 +92,7 @@ ShardImage: TypeAlias = Annotated[
 ]
 
 
-class _Settings(Settings):
+class _DeploySettings(Settings):
     peers: None  # it also decides the number of shards, so the command has its own
     loss: None
 
@@ -109,7 +109,7 @@ class DeployOptions(Options):
     image: Image = "p2p-labeldp"
     overrides: Overrides = None
     table: TableOptions
-    settings: _Settings
+    settings: _DeploySettings
     shard_image: ShardImage = None
     verbose: Verbose = False
 
@@ -143,7 +143,7 @@ class KubernetesOptions(DeployOptions):
             )
 
 
-class _Platforms(Group):
+class _Platforms(CommandGroup):
     """The command ``deploy``. Typer suggests only similar names, and ``k8s`` is not similar to what it stands for."""
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:

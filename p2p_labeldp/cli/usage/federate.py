@@ -12,7 +12,7 @@ from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.config import repeats
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import renaming_field
@@ -64,7 +64,7 @@ class _TableOptions(data_source.TableOptions):
     cluster_size: None
 
 
-class _Settings(Settings):
+class _FederateSettings(Settings):
     flip: None
     adversary: None
     model: None
@@ -103,7 +103,7 @@ class FederateOptions(Options):
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False
     quiet: answers.Quiet = False
     table: _TableOptions
-    settings: _Settings
+    settings: _FederateSettings
     public_table: Annotated[
         str | None, typer.Option(metavar="FILE", help="A table that needs no protection, in place of held-out rows.")
     ] = None
@@ -121,7 +121,7 @@ class FederateOptions(Options):
             overrides=self.overrides,
             command="federate",
             engine=self.engine,
-            more=[Change("updates.public_table", self.public_table, "--public-table"), *self.settings.changes()],
+            more=[ConfigChange("updates.public_table", self.public_table, "--public-table"), *self.settings.changes()],
         )
 
     @property

@@ -11,7 +11,7 @@ from p2p_labeldp.cli.options import data_source, measuring, size_sweep
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.errors import ConfigurationError
 
@@ -75,7 +75,7 @@ class MeasuredTable(data_source.TableOptions):
     cluster_size: None
 
 
-class _Settings(Settings):
+class _MeasureSettings(Settings):
     peers: None  # the option of that name gives the real peers of one round
     loss: None
 
@@ -91,7 +91,7 @@ class MeasureOptions(Options):
         str, typer.Option(metavar="S,S,...", help=f"Cluster sizes. For cluster-sizes: {size_sweep.QUICK.sizes}.")
     ] = SIZES
     cluster_size: Annotated[int | None, typer.Option(metavar="S", help="One cluster size, as --sizes S.")] = None
-    settings: _Settings
+    settings: _MeasureSettings
     trials: Annotated[
         int | None,
         typer.Option(
@@ -130,7 +130,7 @@ class MeasureOptions(Options):
 
             with answers.refusing("mechanism"):
                 kind, _ = own_mechanism.audited(self.mechanism)
-            more.append(Change("mechanism.kind", kind and kind.key, "--mechanism"))
+            more.append(ConfigChange("mechanism.kind", kind and kind.key, "--mechanism"))
         return self.table.subject(
             configuration, seed=self.seed, overrides=self.overrides, command="measure", more=more, engine=self.engine
         )

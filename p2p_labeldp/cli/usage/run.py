@@ -13,7 +13,7 @@ from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.config import repeats
-from p2p_labeldp.config.changes import Change
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -96,7 +96,7 @@ class RunOptions(Options):
     @cached_property
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
-        more = [Change("mechanism.kind", self.kind and self.kind.key, "--mechanism"), *self.settings.changes()]
+        more = [ConfigChange("mechanism.kind", self.kind and self.kind.key, "--mechanism"), *self.settings.changes()]
         return self.table.subject(
             self.configuration, seed=self.seed, overrides=self.overrides, more=more, engine=self.engine
         )

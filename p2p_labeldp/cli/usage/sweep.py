@@ -13,7 +13,7 @@ from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.config import grid
-from p2p_labeldp.config.changes import Change, parsed
+from p2p_labeldp.config.changes import ConfigChange, parsed
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """\
@@ -59,7 +59,7 @@ class SweepOptions(Options):
         """The data and the settings of all runs."""
         varied = grid.varied_values(map(_name_and_values, self.vary))
         kind = data_source.kind_of(self.mechanism)
-        more = [Change("mechanism.kind", kind and kind.key, "--mechanism"), *self.settings.changes()]
+        more = [ConfigChange("mechanism.kind", kind and kind.key, "--mechanism"), *self.settings.changes()]
         more += grid.changes_at(varied)
         first = self.table.subject(
             self.configuration, seed=self.seed, overrides=self.overrides, command="sweep", more=more, engine=self.engine

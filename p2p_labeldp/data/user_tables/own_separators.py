@@ -34,14 +34,14 @@ class Habits:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Choice:
+class DecimalSignChoice:
     """The decimal ``sign`` with which a number is read; empty if the person must be asked. A guess needs a warning."""
 
     sign: str
     is_guess: bool = False
 
 
-def chosen_sign(text: str, column: NumberColumn, habits: Habits, *, is_typed: bool) -> Choice | None:
+def chosen_sign(text: str, column: NumberColumn, habits: Habits, *, is_typed: bool) -> DecimalSignChoice | None:
     """Chooses between the two readings of a text. Returns None if it has only one.
 
     A number that ``is_typed``, and so had no quotes, has a decimal point. That is in doubt only if it ends in a zero,
@@ -55,16 +55,16 @@ def chosen_sign(text: str, column: NumberColumn, habits: Habits, *, is_typed: bo
         return None
     fitting = [sign for sign, value in readings.items() if not column.unusual(np.array([value]))[0]]
     if len(fitting) == 1:
-        return Choice(sign=fitting[0], is_guess=is_typed and fitting[0] == ",")
+        return DecimalSignChoice(sign=fitting[0], is_guess=is_typed and fitting[0] == ",")
     of_table = _sign_of_table(column, habits)
     votes = Counter([of_table, "." if is_typed else habits.person, _nearer_to(column.median, readings)])
     if votes["."] != votes[","]:
-        return Choice(sign="." if votes["."] > votes[","] else ",", is_guess=True)
+        return DecimalSignChoice(sign="." if votes["."] > votes[","] else ",", is_guess=True)
     if is_typed:
-        return Choice(sign=".", is_guess=True)
+        return DecimalSignChoice(sign=".", is_guess=True)
     # To most who write a comma it is a decimal sign, so a table of points alone does not make it a separator.
     must_ask = evidence.either_comma is not None and of_table == "." and column.range is not None
-    return Choice(sign="") if must_ask else Choice(sign=of_table, is_guess=True)
+    return DecimalSignChoice(sign="") if must_ask else DecimalSignChoice(sign=of_table, is_guess=True)
 
 
 def _sign_of_table(column: NumberColumn, habits: Habits) -> str:

@@ -43,7 +43,7 @@ _HEAD_BYTES = 1 << 20  # in which the header is looked for
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Table:
+class TableOfPair:
     """One table of a pair: its ``name`` for messages, its ``rows``, and the ``choices`` that apply to it."""
 
     name: str
@@ -52,7 +52,7 @@ class Table:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Pair:
+class TablePair:
     """A protected table, whose rows are shuffled, and a public one.
 
     Args:
@@ -60,8 +60,8 @@ class Pair:
         notes: Which options and columns concern only one of the tables. None depends on a protected cell.
     """
 
-    protected: Table
-    public: Table
+    protected: TableOfPair
+    public: TableOfPair
     recoded: tuple[str, ...]
     notes: tuple[str, ...]
 
@@ -97,7 +97,7 @@ class Pair:
         return NumberForm(sign="," if own.separator == ";" != public.separator else ".", doubtful=".,")
 
 
-def read(protected: str, public: str, *, label: str, choices: Choices, words: divided_rows.Words) -> Pair:
+def read(protected: str, public: str, *, label: str, choices: Choices, words: divided_rows.Words) -> TablePair:
     """Reads both files. ``words`` order the protected rows.
 
     Raises:
@@ -113,10 +113,10 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
     )
     own, known = _with_column_options(own, known)
     recoded = _recoded_columns(known)
-    return Pair(protected=own, public=known, recoded=recoded, notes=tuple(_notes(own, known, choices, recoded)))
+    return TablePair(protected=own, public=known, recoded=recoded, notes=tuple(_notes(own, known, choices, recoded)))
 
 
-def _read_protected(path: str, options: Choices, *, label: str, words: divided_rows.Words) -> Table:
+def _read_protected(path: str, options: Choices, *, label: str, words: divided_rows.Words) -> TableOfPair:
     with named(name := f"the protected table {path!r}", path=path):
         file = content(path, member=options.sheet)
         if file.kind == "text":  # each line is UTF-8 if it can be, because the encoding may be the public table's
@@ -124,21 +124,21 @@ def _read_protected(path: str, options: Choices, *, label: str, words: divided_r
         fitting = _fitting(file, options, label, encoding=None)
         rows = divided_rows.of_content(file, label=label, choices=fitting, share=0.0, words=words).protected
         check_column(label, rows, LABEL)
-    return Table(name=name, rows=rows, choices=replace(fitting, encoding=options.encoding))
+    return TableOfPair(name=name, rows=rows, choices=replace(fitting, encoding=options.encoding))
 
 
-def _read_public(path: str, options: Choices, *, label: str) -> Table:
+def _read_public(path: str, options: Choices, *, label: str) -> TableOfPair:
     with named(name := f"the public table {path!r}", path=path, field=PUBLIC_TABLE):
         file = content(path, member=options.sheet)
         fitting = _fitting(file, options, label, encoding=None if _is_unicode(file) else options.encoding)
         rows = table_files.read(path, choices=fitting, label=label)
         checked_name(label, rows)
-    return Table(name=name, rows=rows, choices=fitting)
+    return TableOfPair(name=name, rows=rows, choices=fitting)
 
 
 def _each_with_its_sheet(
-    readers: Sequence[Callable[[Choices], Table]], paths: Sequence[str], choices: Choices
-) -> list[Table]:
+    readers: Sequence[Callable[[Choices], TableOfPair]], paths: Sequence[str], choices: Choices
+) -> list[TableOfPair]:
     """Reads the tables. One that lacks the given sheet is read without it, provided that another has it."""
     tables = []
     refusals = []
@@ -204,7 +204,7 @@ def _signs_in(public: Rows) -> set[str]:
     return evident_signs(public.column(name) for name in public.names if name not in lists)
 
 
-def _with_column_options(own: Table, public: Table) -> tuple[Table, Table]:
+def _with_column_options(own: TableOfPair, public: TableOfPair) -> tuple[TableOfPair, TableOfPair]:
     """Leaves each table the options that name its columns, and refuses one that names a column of neither."""
     checks: dict[str, Callable[[str, Rows], object]] = {
         "leave_out": lambda entry, rows: columns_named([entry], rows, "data.leave_out"),
@@ -212,7 +212,7 @@ def _with_column_options(own: Table, public: Table) -> tuple[Table, Table]:
         "read": lambda entry, rows: column_choices([entry], rows, absent=True),
     }
 
-    def fitting(table: Table) -> Table:
+    def fitting(table: TableOfPair) -> TableOfPair:
         header = table.rows.taken(np.arange(0))
         kept = {}
         for option, check in checks.items():
@@ -233,7 +233,7 @@ def _with_column_options(own: Table, public: Table) -> tuple[Table, Table]:
     return tables
 
 
-def _recoded_columns(public: Table) -> tuple[str, ...]:
+def _recoded_columns(public: TableOfPair) -> tuple[str, ...]:
     """Returns the columns that the public table already has in the codes to which ``--read`` translates.
 
     With 1=0 and 2=1, for example, a public table with the codes 0 and 1 would otherwise have only zeros.
@@ -247,7 +247,7 @@ def _recoded_columns(public: Table) -> tuple[str, ...]:
     return tuple(names)
 
 
-def _notes(own: Table, public: Table, options: Choices, recoded: tuple[str, ...]) -> Iterator[str]:
+def _notes(own: TableOfPair, public: TableOfPair, options: Choices, recoded: tuple[str, ...]) -> Iterator[str]:
     for table in (own, public):
         if unused := [as_key(name) for name in _FORM if getattr(table.choices, name) != getattr(options, name)]:
             yield f"{table.name} has another form, so it is read without " + joined(" and ", unused)

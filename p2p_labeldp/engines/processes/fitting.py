@@ -10,7 +10,7 @@ import logging
 import math
 
 from p2p_labeldp.config.changes import as_options
-from p2p_labeldp.config.fields import Default
+from p2p_labeldp.config.fields import ConfigDefault
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import capacity, sharing
 from p2p_labeldp.errors import ConfigurationError
@@ -48,7 +48,7 @@ def peers_per_process(peers: int, setting: int) -> int:
         )
     resource = shortage(limits, peers, packed)
     if resource and not uses_spawn():  # spawned processes have a warning of their own
-        sharing_helps = shortage(limits, peers, Default.ONE) is None
+        sharing_helps = shortage(limits, peers, ConfigDefault.ONE) is None
         remedy = "leave network.peers_per_process out" if sharing_helps else "lower data.peers, or use another engine"
         _log.warning(
             "warning: %s may not be enough for %s peers; if the round fails, %s", resource, f"{peers:,}", remedy
@@ -106,7 +106,7 @@ def settings_that_fit(*, peers: int, packed: int, most: int = table.MAX_PROCESSE
 
 def _packed(limits: MachineLimits, peers: int, setting: int) -> int:
     wanted = sharing.peers_per_process(peers, setting)
-    if isinstance(setting, Default) and {"memory", "processes"} & set(_scarce(limits, peers, wanted)):
+    if isinstance(setting, ConfigDefault) and {"memory", "processes"} & set(_scarce(limits, peers, wanted)):
         return sharing.in_few_processes(peers)
     return wanted
 

@@ -19,7 +19,7 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.findings import about_several_rows
 from p2p_labeldp.events import Event, Listed, Settled, Signed, Traffic
 from p2p_labeldp.experiment import run_round
-from p2p_labeldp.experiment.conclusion import Origin, TrainingPlan, conclude
+from p2p_labeldp.experiment.conclusion import OriginFields, TrainingPlan, conclude
 from p2p_labeldp.experiment.guarantees import Guarantees, guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.experiment.real_round.public_round import reading_of
@@ -48,7 +48,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     played = _as_played(config, collected, events, run_round.noisy_of(prepared, collected), sent)
     guarantees = guarantees_of(prepared, collected.rosters, collected.counted, open_to_all=open_to_all)
     notes = about_several_rows(prepared.notes)
-    origin = Origin(
+    origin = OriginFields(
         peers=sum(roster.size for roster in collected.rosters),
         seed=None,
         clock=None,
@@ -114,7 +114,7 @@ def learn_from_sites(
     rule = adversaries.stated_rule(clusters, settings)
     guarantees = Guarantees(clusters=clusters, views=views, groups=[], sums=[], rule=rule)
     played = _as_played(settings, collected, events, noisy, (sent.messages_sent, sent.bytes_sent))
-    origin = Origin(
+    origin = OriginFields(
         peers=sum(roster.size for roster in collected.rosters),
         seed=None,
         clock=None,

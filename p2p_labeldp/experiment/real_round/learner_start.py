@@ -15,7 +15,7 @@ from typing import Any, Protocol, TypeVar
 import msgspec
 
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.origins import Origin
+from p2p_labeldp.config.origins import ValueOrigin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustering
@@ -126,7 +126,7 @@ def _has_same_table(planned: PublicRound, signed: Manifest) -> bool:
 def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | None, say: _Say) -> PreparedRun:
     """Prepares a new round of labels, or the ``signed`` one. ``say`` hears which defaults that keeps."""
     planned = with_signed_clusters(source, planned, signed)
-    loss_is_given = source.resolved.origins["mechanism.tolerated_loss"] is not Origin.DEFAULT
+    loss_is_given = source.resolved.origins["mechanism.tolerated_loss"] is not ValueOrigin.DEFAULT
     prepared = with_signed_defaults(planned, signed, say, loss_is_given=loss_is_given)
     prepared = stronger_noise.applied(prepared, source.resolved)
     has_size = prepared.config.clusters.size is not None

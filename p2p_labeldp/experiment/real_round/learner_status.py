@@ -27,7 +27,7 @@ from p2p_labeldp.user_io import wording
 from p2p_labeldp.user_io.wording import StatusLine, clock_time, counted, duration, stamped
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.peer_context import HostWatcher
+    from p2p_labeldp.network.process_context import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
 _MAX_LISTED = 10  # clusters with a line of their own, and hosts in such a line

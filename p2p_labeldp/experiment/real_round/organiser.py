@@ -11,18 +11,18 @@ from typing import TYPE_CHECKING
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStart, Presence
+from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStartControl, Presence
 from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.peer_context import HostWatcher
+    from p2p_labeldp.network.process_context import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
 _MIN_ID_DIGITS = 4  # hex digits; people look for their own id in a list, and read it out
 _MAX_LISTED = 50
 
 
-class Organiser:
+class OrganiserControl:
     """Watches the host of a learner, and passes it on to ``watcher``. Use it in the thread of the learner's loop."""
 
     def __init__(self, watcher: HostWatcher | None = None) -> None:
@@ -36,7 +36,7 @@ class Organiser:
             self._watcher.watch(host)
 
     @property
-    def _early_start(self) -> EarlyStart | None:
+    def _early_start(self) -> EarlyStartControl | None:
         machine = None if self._host is None else self._host.machine
         return machine.early_start if isinstance(machine, Collector) else None
 
@@ -83,7 +83,7 @@ class Organiser:
         assert self._host is not None
         self._host.act(early_start.start)
 
-    def _open_round(self) -> EarlyStart:
+    def _open_round(self) -> EarlyStartControl:
         if self._early_start is None:
             raise ConfigurationError("no round of labels is open, so there is nothing to start")
         return self._early_start

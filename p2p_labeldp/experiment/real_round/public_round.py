@@ -43,7 +43,7 @@ from p2p_labeldp.experiment import (
     smallest_roster,
     suggested_clusters,
 )
-from p2p_labeldp.experiment.division import Peers
+from p2p_labeldp.experiment.division import PeerOrigin
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import low_turnout
 from p2p_labeldp.protocol import manifest_size
@@ -119,7 +119,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         config = preparation.with_deployed_adversary(self.config)
         table_rows = self.table_rows or None
         local = preparation.prepare_for(
-            Peers.INDEPENDENT,
+            PeerOrigin.INDEPENDENT,
             config,
             engine="processes",
             seed=None,
@@ -391,7 +391,7 @@ def of_features(
         if len(rows) // size_in_rows > manifest_size.max_clusters(rows.shape[1], reading.classes):
             manifest_size.check_size(size, peers, rows.shape[1], reading.classes)
         kept = None if whole is None else sized_clusters.kept(whole, rows, size=size_in_rows)
-        of_size = division.of_given_size(config, rows=len(rows), origin=Peers.INDEPENDENT, seed=None)
+        of_size = division.of_given_size(config, rows=len(rows), origin=PeerOrigin.INDEPENDENT, seed=None)
         fit = partial(fitted_clusters.of_size, rows, size_in_rows, reading.classes, division=of_size)
     if signed is not None:
         kept = fitted_clusters.with_signed_copies(signed, kept, size=size, peers=peers)
@@ -424,7 +424,7 @@ def prepare_deployed(
     *,
     seed: int | None = None,
     signed: Clustering | None = None,
-    origin: Peers = Peers.INDEPENDENT,
+    origin: PeerOrigin = PeerOrigin.INDEPENDENT,
 ) -> PreparedRun:
     """Prepares a round of real parties. ``seed`` is for the split of a configuration's data.
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.runtime.machine import StateMachine
-from p2p_labeldp.runtime.virtual.faults import Accident, AnyFault, Leave, Restart, Sleep
+from p2p_labeldp.runtime.virtual.faults import Accident, AnyFault, LeaveAndReturn, Restart, Sleep
 from p2p_labeldp.runtime.virtual.network import AnyMessage, VirtualNetwork
 
 _EXIT_SECONDS = 1.0  # for which a peer that leaves still runs, so that the learner hears of it
@@ -43,7 +43,10 @@ def arrange(
                 network.sleep(peer_id, fault.seconds)
             case Restart():
                 restart(fault.party, fault.away, fault.moved)
-            case Leave() if isinstance(machine, Peer) and machine.state in (PeerState.JOINING, PeerState.COMMITTING):
+            case LeaveAndReturn() if isinstance(machine, Peer) and machine.state in (
+                PeerState.JOINING,
+                PeerState.COMMITTING,
+            ):
                 if network.unable_until[peer_id] <= network.now:  # a suspended process would get the signal later
                     network.close(peer_id)
                     network.at(network.now + _EXIT_SECONDS, restart, fault.party, fault.away, False)

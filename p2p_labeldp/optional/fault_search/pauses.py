@@ -21,7 +21,7 @@ from p2p_labeldp.runtime.virtual.faults import (
     AnyFault,
     Crash,
     Latency,
-    Leave,
+    LeaveAndReturn,
     Loss,
     Partition,
     Restart,
@@ -96,7 +96,7 @@ def _draw_pause(rng: random.Random, peers: int, start: float, seconds: float) ->
                 parties.append(LEARNER)
             return [Restart(party=party, start=start, away=away, moved=moved and party != LEARNER) for party in parties]
         case "leave":
-            return [Leave(party=party, start=start, away=seconds) for party in parties]
+            return [LeaveAndReturn(party=party, start=start, away=seconds) for party in parties]
         case _:
             others = tuple(party for party in range(LEARNER, peers) if party not in parties)
             return [Partition(start=start, seconds=seconds, sources=tuple(parties), targets=others, one_way=False)]

@@ -5,7 +5,7 @@ from collections import defaultdict
 
 from p2p_labeldp.events import Away, Ended, Event, Name
 from p2p_labeldp.optional.fault_search.checks import visit_invariants
-from p2p_labeldp.optional.fault_search.checks.visit_invariants import Visit
+from p2p_labeldp.optional.fault_search.checks.visit_invariants import WitnessedVisit
 from p2p_labeldp.optional.fault_search.letter_run import LetterScenarioRun
 from p2p_labeldp.optional.fault_search.scenario import Scenario
 from p2p_labeldp.optional.fault_search.visit_faults import HOUR
@@ -31,7 +31,7 @@ class VisitScenarioRun(LetterScenarioRun):
         self._visits = {peer: HOUR for peer in peers if peer not in self._online_seconds}
         self._offsets = [self._rng.uniform(0.0, spread) for _ in peers]
         self._absences = [fault for fault in scenario.faults if isinstance(fault, Absence)]
-        self._made: defaultdict[Name, list[Visit]] = defaultdict(list)
+        self._made: defaultdict[Name, list[WitnessedVisit]] = defaultdict(list)
         self._ended: set[Name] = set()
 
     def _start(self, party: int) -> None:
@@ -48,7 +48,7 @@ class VisitScenarioRun(LetterScenarioRun):
             return
         if self.network.alive(self._ids[LEARNER]) and self.collector.complete:  # a real learner has ended by now
             self.network.close(self._ids[LEARNER])
-        self._made[peer].append(Visit(self.network.now, return_by=None))
+        self._made[peer].append(WitnessedVisit(self.network.now, return_by=None))
         super()._start(peer)
         seconds = self._online_seconds.get(peer, _LONGEST_VISIT_SECONDS)
         self.network.at(self.network.now + seconds, self._end_visit, peer, self._starts[peer])
@@ -68,7 +68,7 @@ class VisitScenarioRun(LetterScenarioRun):
         is_waiting = not isinstance(reply, Refusal) or reply.retry
         if peer in self._online_seconds and is_waiting:
             return_by = self.network.now + self.study.terms.mail
-            self._made[peer].append(Visit(self.network.now, return_by=return_by))
+            self._made[peer].append(WitnessedVisit(self.network.now, return_by=return_by))
 
     def happened(self, party: bytes, fact: Event) -> None:
         super().happened(party, fact)

@@ -140,7 +140,7 @@ class Node:
 
 
 @dataclass(slots=True)
-class Kept:
+class DurableNodeState:
     """What outlives the crash of a node: its encoded state, and the number and the size of its messages."""
 
     state: bytes | None = None
@@ -152,7 +152,7 @@ class Kept:
         self.state = state
 
 
-class Group:
+class NodeGroup:
     """What the nodes of a run have in common. With a table in each node, memory would grow as their number squared.
 
     Args:
@@ -237,19 +237,19 @@ class NodeMachine(StateMachine):
         node: type[Node],
         value: Any,
         index: int,
-        group: Group | Sequence[Address],
+        group: NodeGroup | Sequence[Address],
         rng: random.Random,
         end: float,
         *,
         on_error: Callable[[Exception], None],
-        kept: Kept | None = None,
+        kept: DurableNodeState | None = None,
     ) -> None:
         super().__init__()
-        self.group = group if isinstance(group, Group) else Group(node, group)
+        self.group = group if isinstance(group, NodeGroup) else NodeGroup(node, group)
         self.name = self.index = index
         self.codec = self.group.codec
         self.node = node()
-        self.kept = kept or Kept()
+        self.kept = kept or DurableNodeState()
         self.after: Callable[[NodeMachine], None] | None = None
         self._on_error = on_error
         self._end = end

@@ -14,7 +14,7 @@ import msgspec
 
 from p2p_labeldp.errors import ConfigurationError, InUse, refusing_path
 from p2p_labeldp.events import SHORT_ID
-from p2p_labeldp.optional.nodes.node import Kept
+from p2p_labeldp.optional.nodes.node import DurableNodeState
 from p2p_labeldp.optional.nodes.node_codec import NodeCodec
 from p2p_labeldp.user_io import durable_files
 
@@ -29,7 +29,7 @@ class _Content(msgspec.Struct, array_like=True, tag=_FORMAT):
     size: int = 0
 
 
-class _KeptInFile(Kept):
+class _KeptInFile(DurableNodeState):
     def __init__(self, path: Path, content: _Content) -> None:
         super().__init__(content.state, content.messages, content.size)
         self._path = path
@@ -45,7 +45,7 @@ class _KeptInFile(Kept):
 
 
 @contextmanager
-def open_state_file(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Iterator[Kept]:
+def open_state_file(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Iterator[DurableNodeState]:
     """Locks the state file of the node ``peer_id``, creates it if there is none, and yields what it keeps.
 
     Raises:

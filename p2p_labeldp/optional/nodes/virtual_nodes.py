@@ -12,7 +12,7 @@ from typing import Any, TypeAlias
 
 from p2p_labeldp.config.conditions import Conditions
 from p2p_labeldp.engines.link_faults import faults_of
-from p2p_labeldp.optional.nodes.node import Group, Kept, Node, NodeMachine
+from p2p_labeldp.optional.nodes.node import DurableNodeState, Node, NodeGroup, NodeMachine
 from p2p_labeldp.randomness import Stream, node_generator
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
@@ -75,7 +75,7 @@ class _Nodes:
         self._run = run
         numbers = range(len(run.values))
         self._addresses = [Address(index.to_bytes(32, "little"), "node", 1) for index in numbers]
-        self._group = Group(run.node, self._addresses, run.neighbours)
+        self._group = NodeGroup(run.node, self._addresses, run.neighbours)
         link_faults = [fault for fault in run.faults if not isinstance(fault, Down)]
         self._network = VirtualNetwork(
             rng=node_generator(run.seed, Stream.FAULTS, NETWORK),
@@ -90,7 +90,9 @@ class _Nodes:
         leaving = run.draw_leaving()
         # A restarted node goes on with its generator, so that it does not repeat its choices.
         self._kept_across_crashes = {
-            index: (node_generator(run.seed, Stream.GOSSIP, index), Kept()) for index in numbers if index not in leaving
+            index: (node_generator(run.seed, Stream.GOSSIP, index), DurableNodeState())
+            for index in numbers
+            if index not in leaving
         }
         self._machines: dict[int, NodeMachine] = {}  # of the nodes that are not down
         self._started: dict[int, Node] = {}  # those of them whose on_start has returned

@@ -28,7 +28,7 @@ from p2p_labeldp.optional.updates.engines.interface import ContributorSpec, comp
 from p2p_labeldp.optional.updates.protocol.contributor import Contributor, PeerRandomness
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation, open_federation
 from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
-from p2p_labeldp.protocol.peer.checks.limit_declaration import PassedOn, Refused
+from p2p_labeldp.protocol.peer.checks.limit_declaration import PassedOn, RoundRefused
 from p2p_labeldp.protocol.peer.checks.limits import in_order
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
@@ -172,7 +172,7 @@ def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
         ConfigurationError: A limit that only labels have is set, or one of the options in ``unused``.
     """
     declared = in_order("colluders", "trust_learner", "mechanism")
-    refused = [limit for limit in declared if isinstance(limit.updates, Refused)]
+    refused = [limit for limit in declared if isinstance(limit.updates, RoundRefused)]
     unused |= {limit.argument or limit.name: limit.is_set_in(limits) for limit in refused}
     own_limits = with_options("{} for one report and {} for all", "--max-epsilon", "--max-local-epsilon")
     for name, given in unused.items():

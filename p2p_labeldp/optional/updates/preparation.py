@@ -12,7 +12,7 @@ import numpy as np
 
 from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, unused_keys
-from p2p_labeldp.config.origins import Origin, default_of, with_value
+from p2p_labeldp.config.origins import ValueOrigin, default_of, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
@@ -212,7 +212,7 @@ def prepare_resolved(
     if saved is not None and saved.origins and config.data.csv and resolved.has_other_data(read(config)[0]):
         for name in table_settings.NAMES:
             key = f"updates.{name}"
-            if resolved.origins[key] in (Origin.DEFAULT, Origin.CHOSEN) and key not in resolved.names:
+            if resolved.origins[key] in (ValueOrigin.DEFAULT, ValueOrigin.CHOSEN) and key not in resolved.names:
                 config = with_value(config, key, default_of(key))
                 given -= {name}
     prepared = prepare(config, engine=engine, seed=resolved.seed, data_directory=data_directory, given=given, own=own)

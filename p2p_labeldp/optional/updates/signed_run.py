@@ -7,7 +7,7 @@ import msgspec
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import row_order
 from p2p_labeldp.network import changed_settings
-from p2p_labeldp.network.changed_settings import Change
+from p2p_labeldp.network.changed_settings import ChangedSetting
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
 from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest
 from p2p_labeldp.optional.updates.public_rows import PublicRows
@@ -54,12 +54,12 @@ def check(planned: FederationTerms, signed: FederationManifest, public: PublicRo
         raise changed_settings.refusal(differing, "run", remedy)
 
 
-def changes(planned: FederationTerms, signed: FederationManifest) -> list[Change]:
+def changes(planned: FederationTerms, signed: FederationManifest) -> list[ChangedSetting]:
     """Returns the settings that differ. A user's own settings come before what follows from them."""
     of_updates = [name for name in planned.__struct_fields__ if name not in (*_OTHER_KEYS, "shift", "scale")]
     keys = {name: f"updates.{name}" for name in of_updates} | _OTHER_KEYS
     return [*_changes_of_table(planned, signed), *changed_settings.of_fields(planned, signed, keys)]
 
 
-def _changes_of_table(planned: FederationTerms, signed: FederationManifest) -> list[Change]:
+def _changes_of_table(planned: FederationTerms, signed: FederationManifest) -> list[ChangedSetting]:
     return changed_settings.of_features(planned.shift, planned.scale, signed.shift, signed.scale)

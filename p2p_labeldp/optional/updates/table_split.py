@@ -152,7 +152,7 @@ def of_config(config: Config, *, seed: int | None) -> TableSplit:
     return _encode_rows(table, rows.protected, choices=choices, source="held-out rows", form=None)
 
 
-def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTable]:
+def of_pair(pair: table_pairs.TablePair, *, label: str) -> tuple[TableSplit, UserTable]:
     """Takes the encoding from the public table of a pair. Also returns that table, as it was examined."""
     protected = pair.protected
     public = pair.public

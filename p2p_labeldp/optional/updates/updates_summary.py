@@ -5,7 +5,7 @@ import math
 from p2p_labeldp.optional.updates.guarantees import compared_rows, large_delta
 from p2p_labeldp.optional.updates.shared_result import LOCAL_ADVERSARY, SharedResult
 from p2p_labeldp.reports import explanations, privacy_answer
-from p2p_labeldp.reports.privacy_answer import Statement
+from p2p_labeldp.reports.privacy_answer import PrivacyClaim
 from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.statement import Engine
@@ -43,7 +43,7 @@ def figures(result: SharedResult) -> list[tuple[str, str]]:
     return [("AUC", str(risk.auc)), accuracy, ("flagged", f"{flagged}, above a risk of {100 * risk.threshold:g} %")]
 
 
-def statements(result: SharedResult) -> list[Statement]:
+def statements(result: SharedResult) -> list[PrivacyClaim]:
     """Answers "How private are features and labels?" in words, the most important statement first."""
     central = result.central
     local = result.local
@@ -55,17 +55,17 @@ def statements(result: SharedResult) -> list[Statement]:
     if epsilon_scale.RANKS[epsilon_scale.rating(local.epsilon)] > epsilon_scale.RANKS[rating]:
         rating = epsilon_scale.rating(local.epsilon)
         implied = "; the rating is that of the local epsilon, which holds against them too"
-    published = Statement(
+    published = PrivacyClaim(
         f"{subject} {verb} {rating} against anyone who sees the models without knowing which peers took part in a"
         " round",
         f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)};"
         f" {compared_rows(central.epsilon_changed_row)}{implied}",
     )
     if math.isinf(central.epsilon):
-        published = Statement("There is no central guarantee", "the learner added no noise to the models")
+        published = PrivacyClaim("There is no central guarantee", "the learner added no noise to the models")
     else:
         subject = "It"
-    against_learner = Statement(
+    against_learner = PrivacyClaim(
         f"{subject} {verb} {epsilon_scale.rating(local.epsilon)} against {LOCAL_ADVERSARY}",
         f"the local epsilon is {places_up(local.epsilon)} at delta 0, for all reports of one peer together",
     )

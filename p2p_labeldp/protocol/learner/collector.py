@@ -26,12 +26,12 @@ from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Name, Opened
 from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.agreement.outlook import Outlook
 from p2p_labeldp.protocol.learner.agreement.pools import Pools
-from p2p_labeldp.protocol.learner.discovery.joining import Joining
+from p2p_labeldp.protocol.learner.discovery.joining import LearnerJoining
 from p2p_labeldp.protocol.learner.discovery.postponement import RosterDelay
 from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.report_intake import ReportIntake
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStart
+from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStartControl
 from p2p_labeldp.protocol.learner.rosters.merging import Grouping
 from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
 from p2p_labeldp.protocol.learner.rosters.roster_signer import RosterSigner
@@ -130,7 +130,7 @@ class Collector(StateMachine):
             tolerated_loss=opened.manifest.tolerated_loss,
             mail=bool(opened.manifest.mail),
         )
-        self._joining = Joining(
+        self._joining = LearnerJoining(
             self,
             envelope=envelope,
             opened=opened,
@@ -162,7 +162,7 @@ class Collector(StateMachine):
         self._intake = ReportIntake(
             self, opened=opened, keys=keys, signer=self._signer, pools=self._pools, stragglers=self._stragglers
         )
-        self.early_start = EarlyStart(
+        self.early_start = EarlyStartControl(
             opened=opened,
             records=self._joining.records,
             attendance=self._joining.attendance,

@@ -21,7 +21,7 @@ MISSED_ENDS = 3  # of outages, after which they no longer excuse a peer
 JITTER = 0.25  # fraction of its pace by which a peer is usually early or late
 
 
-class Outages:
+class OutageTracker:
     """Keeps the last request and the pace of each peer. A gap of more than ``longest`` seconds is always an outage."""
 
     def __init__(self, longest: float) -> None:

@@ -11,7 +11,7 @@ from p2p_labeldp.runtime.address import Address, has_port
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PeerContext:
+class PeerRoundContext:
     """Nothing can be changed through this object, and nothing in it depends on the label or the selection."""
 
     opened: OpenedManifest

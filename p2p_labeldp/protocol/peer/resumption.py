@@ -15,8 +15,8 @@ from p2p_labeldp.protocol.peer.checks import stated_guarantee
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.checks.roster_check import Objection, RosterCheck
-from p2p_labeldp.protocol.peer.context import PeerContext
-from p2p_labeldp.protocol.peer.joining.joining import Joining
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
+from p2p_labeldp.protocol.peer.joining.joining import PeerJoining
 from p2p_labeldp.protocol.peer.joining.own_record import OwnRecord
 from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState, Transition
 from p2p_labeldp.protocol.peer.restart import Past
@@ -30,7 +30,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 class RestartedPeer(Outbox, Protocol):
     """What a resumption needs of its peer. It cannot read the label."""
 
-    context: PeerContext
+    context: PeerRoundContext
     directory: Directory
     has_grace_period: bool
     ledger: Ledger
@@ -49,7 +49,7 @@ class RestartedPeer(Outbox, Protocol):
 class Resumption:
     """Brings a new peer to the point that it had reached in ``past``."""
 
-    def __init__(self, peer: RestartedPeer, past: Past, *, own_record: OwnRecord, joining: Joining) -> None:
+    def __init__(self, peer: RestartedPeer, past: Past, *, own_record: OwnRecord, joining: PeerJoining) -> None:
         self.past = past
         self._peer = peer
         self._context = peer.context

@@ -11,7 +11,7 @@ from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger, total
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.checks.roster_check import Objection
 from p2p_labeldp.protocol.peer.checks.round_check import (
-    Need,
+    NeededLimit,
     name_of_colluder_epsilon,
     need_of_local_epsilon,
     objection_to,
@@ -36,11 +36,11 @@ def against_masked_sum(opened: OpenedManifest, *, policy: Policy, ledger: Ledger
     if not groups:
         return None
 
-    needs = [Need("epsilon", "epsilon", mechanism.epsilon)]
+    needs = [NeededLimit("epsilon", "epsilon", mechanism.epsilon)]
     local_epsilon = _least_local_epsilon(mechanism, groups)
     tolerant_groups = [group for group in groups if group.colluders >= (policy.colluders or 0)]
     colluder_epsilon = mechanism.epsilon if tolerant_groups else local_epsilon
-    needs.append(Need("colluder_epsilon", name_of_colluder_epsilon(policy), colluder_epsilon))
+    needs.append(NeededLimit("colluder_epsilon", name_of_colluder_epsilon(policy), colluder_epsilon))
     if tolerant_groups and policy.colluder_epsilon is not None and policy.colluder_epsilon < local_epsilon:
         local_epsilon = _least_local_epsilon(mechanism, tolerant_groups)  # the peer refuses all other groups
     earlier = ledger.spent(label_id, num_classes=len(opened.label_space))

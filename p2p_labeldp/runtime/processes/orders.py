@@ -22,7 +22,7 @@ from p2p_labeldp.runtime.processes import pipes
 OPTION = "--orders="
 
 
-class Order(IntEnum):
+class LauncherOrder(IntEnum):
     """An order, with its byte in the pipe."""
 
     WAKE = ord("w")
@@ -39,7 +39,7 @@ class _Pipe:
         self._heard: set[int] = set()
         self._lock = threading.Lock()
 
-    def on(self, order: Order, receiver: Callable[[], object]) -> None:
+    def on(self, order: LauncherOrder, receiver: Callable[[], object]) -> None:
         with self._lock:
             self._receivers[order] = receiver
             if order in self._heard:
@@ -70,12 +70,12 @@ def is_spawned() -> bool:
     return _own_pipe() is not None
 
 
-def on(order: Order, call: Callable[[], object]) -> None:
+def on(order: LauncherOrder, call: Callable[[], object]) -> None:
     """Makes the running event loop call ``call`` when the launcher gives ``order``."""
     loop = asyncio.get_running_loop()
     if (pipe := _own_pipe()) is not None:
         pipe.on(order, partial(loop.call_soon_threadsafe, call))
-    elif order is Order.OPEN:
+    elif order is LauncherOrder.OPEN:
         opened_fd = int(sys.argv[4])
 
         def once() -> None:
@@ -84,4 +84,4 @@ def on(order: Order, call: Callable[[], object]) -> None:
 
         loop.add_reader(opened_fd, once)
     elif sys.platform != "win32":
-        loop.add_signal_handler(signal.SIGURG if order is Order.WAKE else signal.SIGTERM, call)
+        loop.add_signal_handler(signal.SIGURG if order is LauncherOrder.WAKE else signal.SIGTERM, call)

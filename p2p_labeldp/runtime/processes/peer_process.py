@@ -22,7 +22,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes import orders, parent_death, pipes, process_table
 from p2p_labeldp.runtime.processes.event_pipe import EventPipe
-from p2p_labeldp.runtime.processes.orders import Order
+from p2p_labeldp.runtime.processes.orders import LauncherOrder
 from p2p_labeldp.runtime.sockets.host import Sink
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS
@@ -84,8 +84,8 @@ def launcher_signals() -> tuple[asyncio.Event, asyncio.Event]:
     """Returns two events for a process with peers: the launcher stops the peers, and it has opened the round."""
     stopped = asyncio.Event()
     opened = asyncio.Event()
-    orders.on(Order.STOP, stopped.set)
-    orders.on(Order.OPEN, opened.set)
+    orders.on(LauncherOrder.STOP, stopped.set)
+    orders.on(LauncherOrder.OPEN, opened.set)
     return stopped, opened
 
 

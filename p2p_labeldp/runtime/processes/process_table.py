@@ -223,7 +223,7 @@ def inherited_clock(parties: int) -> SharedClock | None:
     progressed = _limit_cpu_time(table.head[_LOOP_SECONDS])
     progressed()
     clock = SharedClock(table.head, table.row(table.own), parties=parties, progressed=progressed)
-    orders.on(orders.Order.WAKE, clock.wake)
+    orders.on(orders.LauncherOrder.WAKE, clock.wake)
     asyncio.get_running_loop().call_soon(clock.wake)  # until now the signal was ignored
     return clock
 

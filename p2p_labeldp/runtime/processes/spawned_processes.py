@@ -15,7 +15,7 @@ from typing import IO
 import msgspec
 
 from p2p_labeldp.runtime.processes import SPAWNED_BYTES, machine_limits, orders, parent_death, pipes
-from p2p_labeldp.runtime.processes.orders import Order
+from p2p_labeldp.runtime.processes.orders import LauncherOrder
 from p2p_labeldp.runtime.processes.process_table import COLUMNS, ENDED, FIRST_PEER, LEARNER, PID, ZYGOTE
 from p2p_labeldp.runtime.processes.round_processes import Argument, Processes
 
@@ -62,26 +62,26 @@ class SpawnedProcesses(Processes):
             with suppress(OSError), process.stdin:  # it has ended, and its status says why
                 process.stdin.write(b"%d\n%s%s" % (len(shared), shared, batch))
 
-    def _send_order(self, order: Order, *rows: int) -> None:
+    def _send_order(self, order: LauncherOrder, *rows: int) -> None:
         for row in self._orders.keys() & rows:
             with suppress(OSError):  # it has ended
                 self._orders[row].write(bytes([order]))
 
     def wake(self, rows: Sequence[int]) -> None:
-        self._send_order(Order.WAKE, *rows)
+        self._send_order(LauncherOrder.WAKE, *rows)
 
     def kill(self, row: int) -> bool:
         self._kill(self._learner if row == LEARNER else self._peers[row])
         return True
 
     def _announce_opening(self) -> None:
-        self._send_order(Order.OPEN, *self._peers)
+        self._send_order(LauncherOrder.OPEN, *self._peers)
 
     def stop_peers(self) -> None:
-        self._send_order(Order.STOP, *self._peers)
+        self._send_order(LauncherOrder.STOP, *self._peers)
 
     def _stop_learner(self) -> None:
-        self._send_order(Order.STOP, LEARNER)
+        self._send_order(LauncherOrder.STOP, LEARNER)
 
     def _kill_peers(self) -> None:
         for process in self._peers.values():

@@ -138,7 +138,7 @@ class Sleep(Fault, frozen=True, tag="sleep"):
     seconds: float
 
 
-class Leave(Fault, frozen=True, tag="leave"):
+class LeaveAndReturn(Fault, frozen=True, tag="leave"):
     """The owner of a peer without a roster takes it out of the round, and starts it again after ``away`` seconds."""
 
     party: int
@@ -207,7 +207,7 @@ class Lie(Fault, frozen=True, tag="lie"):
     how: str
 
 
-Accident: TypeAlias = Restart | Sleep | Leave
+Accident: TypeAlias = Restart | Sleep | LeaveAndReturn
 """The crash and recovery faults that happen only in a round that waits for hours."""
 AnyFault: TypeAlias = (
     Latency

@@ -88,7 +88,7 @@ class _Process:
     draining: bool = False
 
 
-class _Request(Struct, eq=False):  # a dataclass takes several times as long to create
+class _VirtualRequest(Struct, eq=False):  # a dataclass takes several times as long to create
     """A request in flight. ``then`` gets the first result, a reply or the reason of a failure, and is then None.
 
     Few requests time out, so the timeout is scheduled only when no other result is certain to come before ``expires``.
@@ -343,7 +343,7 @@ class VirtualNetwork:
     def call(self, sender: bytes, to: bytes, message: AnyMessage, then: Callable[[Message | str], None]) -> None:
         """Sends a request of a party that has no process yet. ``then`` gets the reply or ``unreachable``, if either
         arrives."""
-        self._transmit(_Request(sender, to, message, then))
+        self._transmit(_VirtualRequest(sender, to, message, then))
 
     def reached(self, to: bytes, message: AnyMessage, sender: bytes) -> Message | None:
         """Delivers such a request at once, without loss. Returns the reply, or None if there is none."""
@@ -358,7 +358,7 @@ class VirtualNetwork:
     def inject(self, sender: bytes, to: bytes, message: AnyMessage) -> None:
         """Sends a message of a Byzantine party, whose reply is ignored."""
         self.messages += 1
-        self.at(self.now + self._links.latency(), self._arrive, _Request(sender, to, message, None))
+        self.at(self.now + self._links.latency(), self._arrive, _VirtualRequest(sender, to, message, None))
 
     def _send(self, process: _Process, send: Send) -> None:
         """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
@@ -366,7 +366,7 @@ class VirtualNetwork:
             return
         then = partial(self._result_arrives, process, send.send_id)
         expires = self.now + send.timeout
-        request = _Request(process.address.peer_id, send.to.peer_id, send.message, then, expires, send.counted)
+        request = _VirtualRequest(process.address.peer_id, send.to.peer_id, send.message, then, expires, send.counted)
         if not has_port(send.to.host):  # as on the real host, it fails without a message
             self.at(self.now, request.finish, "unreachable")
             return
@@ -376,14 +376,14 @@ class VirtualNetwork:
             self._watcher.sent(request.sender, request.to, request.message, self.now)
         self._transmit(request)
 
-    def _finish_in(self, seconds: float, request: _Request, result: Message | str) -> None:
+    def _finish_in(self, seconds: float, request: _VirtualRequest, result: Message | str) -> None:
         if self._links.has_regions:
             seconds += self._links.distance(request.to, request.sender)
         if self.now + seconds < request.expires:
             request.certain = True
             self.at(self.now + seconds, request.finish, result)
 
-    def _time_out(self, request: _Request) -> None:
+    def _time_out(self, request: _VirtualRequest) -> None:
         if not request.certain and request.expires < math.inf:
             request.certain = True
             self.at(request.expires, request.finish, "timeout")
@@ -401,7 +401,7 @@ class VirtualNetwork:
             process.machine.answered(send_id, result, self._clock(process))
         self._run_effects(process)
 
-    def _transmit(self, request: _Request) -> None:
+    def _transmit(self, request: _VirtualRequest) -> None:
         self.messages += request.counted
         in_time = False
         for latency in self._links.arrivals():
@@ -415,7 +415,7 @@ class VirtualNetwork:
         if not in_time:
             self._time_out(request)
 
-    def _arrive(self, request: _Request) -> None:
+    def _arrive(self, request: _VirtualRequest) -> None:
         process = self._processes.get(request.to)
         if process is None or (request.place is not None and request.place != process.address):
             self._finish_in(self._links.latency(), request, "unreachable")
@@ -426,7 +426,7 @@ class VirtualNetwork:
         if not request.certain:
             self._time_out(request)
 
-    def _handle_request(self, process: _Process, request: _Request) -> None:
+    def _handle_request(self, process: _Process, request: _VirtualRequest) -> None:
         if self._traced:
             self._trace.append((self.now, request.to, type(request.message)))
         clock = self._clock(process)
@@ -445,7 +445,9 @@ class VirtualNetwork:
         else:
             self._reply(process, request, reply, clock, way_back)
 
-    def _reply(self, process: _Process, request: _Request, reply: AnyMessage, clock: float, way_back: float) -> None:
+    def _reply(
+        self, process: _Process, request: _VirtualRequest, reply: AnyMessage, clock: float, way_back: float
+    ) -> None:
         if not process.running:
             return
         self.messages += request.counted

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from p2p_labeldp.common_settings import ADVERSARY, CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP, Setting
+from p2p_labeldp.common_settings import ADVERSARY, CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP, CommonSetting
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
@@ -33,7 +33,7 @@ class _Words(NamedTuple):
     """A warning without the numbers of one run. ``otherwise`` is the remedy if no value of the ``setting`` helps."""
 
     problem: str
-    setting: Setting | None = None
+    setting: CommonSetting | None = None
     otherwise: str = ""
 
 
@@ -91,7 +91,7 @@ def _after_losses(result: Result, conditions: ConditionsResult, tolerated_loss: 
         yield Advice(_STRICTER_THAN_REAL)
 
 
-def _value_in(option: str, setting: Setting | None) -> Any:
+def _value_in(option: str, setting: CommonSetting | None) -> Any:
     if not option or setting is None:
         return None
     return parsed(setting.key + "=" + option.removeprefix(setting.option).strip()).value
@@ -197,7 +197,9 @@ def _about_warnings(grid: Grid, by_point: _ByPoint) -> Iterator[AdviceEntry]:
         yield _entry(grid, code, list(affected), problem, remedy, {setting.key: value})
 
 
-def _how_to_set(grid: Grid, setting: Setting, value: Any, affected: Sequence[Point], finished: Sequence[Point]) -> str:
+def _how_to_set(
+    grid: Grid, setting: CommonSetting, value: Any, affected: Sequence[Point], finished: Sequence[Point]
+) -> str:
     """Says how this sweep gets the value. Returns nothing if one of its varied values helps already."""
     rivals = [setting.key, _RIVALS.get(setting, "")]
     varied = next((key for key in rivals if key in grid.varied), None)

@@ -34,7 +34,7 @@ class SweepPlan(NamedTuple):
         """Returns the user's table of a point; None for a built-in data set."""
         return self.tables[_with_all_rows(config).data]
 
-    def rounds_at(self, point: Point, trials: int) -> quicker_engine.Rounds:
+    def rounds_at(self, point: Point, trials: int) -> quicker_engine.RepeatedRounds:
         """Describes the runs of a point before their clusters are fitted, as if these had equal sizes."""
         resolved = self.grid.at(point)
         config = resolved.config
@@ -45,7 +45,7 @@ class SweepPlan(NamedTuple):
         elif resolved.source.is_table and "clusters.count" not in resolved.given:
             count = suggested_clusters.count_for(peers, config.clusters.minimum_size)
         count = min(count, peers)
-        return quicker_engine.Rounds(resolved, [peers / count] * count, trials)
+        return quicker_engine.RepeatedRounds(resolved, [peers / count] * count, trials)
 
     def digest_of(self, point: Point) -> str:
         """Returns a digest of all that decides the rows of a point but the seed, by which saved runs are recognised."""

@@ -12,7 +12,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.cli.output import owner_instructions, owner_limits, peer_ending
-from p2p_labeldp.cli.output.owner_instructions import Joining
+from p2p_labeldp.cli.output.owner_instructions import OwnerInstructions
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.events import Ended, Outcome, Reason
@@ -31,7 +31,7 @@ UPDATES = "--set updates.rounds=2 --peers 3"
 
 
 def instructions(learner=REMOTE, reading=READING, **more):
-    return owner_instructions.lines(Joining(reading=reading, learner=learner, limits=NO_LIMITS, **more))
+    return owner_instructions.lines(OwnerInstructions(reading=reading, learner=learner, limits=NO_LIMITS, **more))
 
 
 class Announced(Exception):

@@ -8,7 +8,7 @@ from support.features import needs
 
 from p2p_labeldp import load
 from p2p_labeldp.cli import main
-from p2p_labeldp.config.fields import Default
+from p2p_labeldp.config.fields import ConfigDefault
 from p2p_labeldp.engines.processes import fitting, launcher
 from p2p_labeldp.experiment import prepare, run_round
 
@@ -18,7 +18,7 @@ pytestmark = needs("forked peers")
 @pytest.mark.parametrize("memory", [memory_for_forks(455), None])
 def test_the_demo_keeps_its_processes_where_they_fit(monkeypatch, caplog, memory):
     pretend(monkeypatch, memory=memory)
-    assert fitting.peers_per_process(455, Default.ONE) == 1
+    assert fitting.peers_per_process(455, ConfigDefault.ONE) == 1
     assert caplog.messages == []
 
 
@@ -28,7 +28,7 @@ def test_the_demo_keeps_its_processes_where_they_fit(monkeypatch, caplog, memory
 )
 def test_peers_share_processes_and_a_note_says_why(monkeypatch, caplog, scarce, named):
     pretend(monkeypatch, **scarce)
-    assert fitting.peers_per_process(455, Default.ONE) == 228
+    assert fitting.peers_per_process(455, ConfigDefault.ONE) == 228
     (note,) = caplog.messages
     assert note.startswith(f"note: the 455 peers share 2 processes, because {named}")
 
@@ -44,7 +44,7 @@ def test_a_given_number_is_obeyed_with_a_warning(monkeypatch, caplog, given):
 def test_the_largest_round_depends_on_how_the_peers_share_processes(monkeypatch):
     limits = pretend(monkeypatch, memory=memory_for_forks(100))
     assert fitting.most_peers(limits, 1, at_most=1000) == 100
-    assert fitting.most_peers(limits, Default.ONE, at_most=1000) == 1000
+    assert fitting.most_peers(limits, ConfigDefault.ONE, at_most=1000) == 1000
 
 
 def test_a_shared_process_needs_open_files_for_all_its_peers(monkeypatch):

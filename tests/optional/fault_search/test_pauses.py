@@ -17,7 +17,7 @@ from p2p_labeldp.protocol.peer.joining.own_record import OwnRecord
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.runtime.retries import Retries
-from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash, Leave, Restart, Sleep
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash, LeaveAndReturn, Restart, Sleep
 
 pytestmark = pytest.mark.slow
 
@@ -118,7 +118,7 @@ def is_learner_restart(fault):
 
 
 def is_leave(fault):
-    return isinstance(fault, Leave)
+    return isinstance(fault, LeaveAndReturn)
 
 
 def is_sleep(fault):

@@ -9,7 +9,7 @@ from p2p_labeldp.optional.fault_search.turnout_run import TurnoutScenarioRun
 from p2p_labeldp.protocol.gossip.directory import PeerRecord
 from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
 from p2p_labeldp.protocol.learner.rosters import merging
-from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStart
+from p2p_labeldp.protocol.learner.rosters.early_start import EarlyStartControl
 from p2p_labeldp.runtime.address import has_port
 
 pytestmark = pytest.mark.slow
@@ -64,7 +64,7 @@ def forget_unions_in_a_restart(monkeypatch):
 
 
 def start_at_any_time(monkeypatch):
-    monkeypatch.setattr(EarlyStart, "check", lambda *_: None)
+    monkeypatch.setattr(EarlyStartControl, "check", lambda *_: None)
 
 
 LIKELY_SEED = {

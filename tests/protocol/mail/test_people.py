@@ -12,7 +12,7 @@ from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.learner.agreement import mail_pool
 from p2p_labeldp.protocol.learner.discovery import peer_records
 from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
-from p2p_labeldp.protocol.learner.outages import Outages
+from p2p_labeldp.protocol.learner.outages import OutageTracker
 from p2p_labeldp.protocol.messages import Push, Refusal, RosterReply
 from p2p_labeldp.protocol.stored_events import Rostered, Visited
 
@@ -67,7 +67,7 @@ def test_those_who_are_first_after_an_outage_do_not_go_on_without_the_last(
 ):
     has_defence = notices_outages or notices_late_returns
     if not notices_outages:
-        monkeypatch.setattr(Outages, "detect_recovery", lambda *_: False)
+        monkeypatch.setattr(OutageTracker, "detect_recovery", lambda *_: False)
     if not notices_late_returns:
         monkeypatch.setattr(mail_pool, "MAX_LATE_RETURNS", 0)
     played = hourly_round()
@@ -163,7 +163,7 @@ def test_a_peer_that_says_that_it_leaves_is_left_out_at_once(is_back):
 @WITH_AND_WITHOUT_DEFENCE
 def test_an_outage_at_the_join_deadline_leaves_nobody_out(has_defence, monkeypatch):
     if not has_defence:
-        monkeypatch.setattr(Outages, "detect_recovery", lambda *_: False)
+        monkeypatch.setattr(OutageTracker, "detect_recovery", lambda *_: False)
     played = hourly_round(quorum=0)
     visit_on_the_hour(played, hours=[0, *range(5, 12)])
     all_have_reported = len(played.reports) == 8

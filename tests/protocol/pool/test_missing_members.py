@@ -12,7 +12,7 @@ from support.rounds.rules import ADVERSARIES, RULE_OF_0_2_0
 from p2p_labeldp.events import Accepted, Outcome, Pooled, Reason, Rejected, Settled, Signed
 from p2p_labeldp.protocol import pool, roster, wire
 from p2p_labeldp.protocol.learner.agreement import certified_pool
-from p2p_labeldp.protocol.learner.agreement.pool_choice import Choice, best_pool
+from p2p_labeldp.protocol.learner.agreement.pool_choice import PoolChoice, best_pool
 from p2p_labeldp.protocol.learner.rosters.rule_choice import RuleChoice
 from p2p_labeldp.protocol.messages import Call, CallReply, GetManifest, GetPool, Refusal, Report
 from p2p_labeldp.protocol.peer.checks.policy import Policy
@@ -172,7 +172,7 @@ def test_it_would_cost_all_reports_if_the_pool_were_what_all_members_reach(monke
         members = pool.everyone(size)
         for reach in reaches.values():
             members &= reach
-        return Choice(members, members.bit_count()) if members.bit_count() >= minimum else None
+        return PoolChoice(members, members.bit_count()) if members.bit_count() >= minimum else None
 
     monkeypatch.setattr(certified_pool, "best_pool", intersect_reaches)
     assert not round_with_false_reach(monkeypatch, 0x80).reports
@@ -197,12 +197,12 @@ def test_the_learner_waits_for_slow_members_as_long_as_their_reaches_grow():
     ("reaches", "minimum", "expected"),
     [
         ({}, 1, None),
-        (dict.fromkeys(range(5), 0b11111), 4, Choice(members=0b11111, reporters=5)),
-        (dict.fromkeys(range(4), 0b01111), 4, Choice(members=0b01111, reporters=4)),
-        (dict.fromkeys(range(4), 0b11111), 4, Choice(members=0b11111, reporters=4)),
+        (dict.fromkeys(range(5), 0b11111), 4, PoolChoice(members=0b11111, reporters=5)),
+        (dict.fromkeys(range(4), 0b01111), 4, PoolChoice(members=0b01111, reporters=4)),
+        (dict.fromkeys(range(4), 0b11111), 4, PoolChoice(members=0b11111, reporters=4)),
         (dict.fromkeys(range(3), 0b00111), 4, None),
-        (dict.fromkeys(range(4), 0b11111) | {4: 0b10000}, 3, Choice(members=0b11111, reporters=4)),
-        ({0: 0b01111, 1: 0b01111, 2: 0b11111, 3: 0b11111, 4: 0b11100}, 3, Choice(members=0b01111, reporters=4)),
+        (dict.fromkeys(range(4), 0b11111) | {4: 0b10000}, 3, PoolChoice(members=0b11111, reporters=4)),
+        ({0: 0b01111, 1: 0b01111, 2: 0b11111, 3: 0b11111, 4: 0b11100}, 3, PoolChoice(members=0b01111, reporters=4)),
     ],
 )
 def test_the_pool_with_most_expected_reports_is_chosen(reaches, minimum, expected):

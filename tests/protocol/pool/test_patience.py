@@ -140,7 +140,7 @@ def test_the_more_peers_are_expected_the_more_rarely_one_asks_for_its_roster(quo
 def test_a_member_that_had_all_answers_tells_the_others_that_it_is_back(announces, monkeypatch):
     """Three members get their answers but none of the others' calls, and then freeze."""
     if not announces:
-        monkeypatch.setattr(calls.Calls, "announce_return", lambda *_: None)
+        monkeypatch.setattr(calls.MemberCalls, "announce_return", lambda *_: None)
     cluster = Cluster(patience=DAY)
     freezes_at = DEADLINES.join + 6
     thaws_at = freezes_at + AWAY

@@ -6,7 +6,7 @@ from functools import partial
 from p2p_labeldp.crypto import pair_masks
 from p2p_labeldp.protocol.messages import NONCE_BYTES, CallReply, Refusal
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.peer.rules.channel import Channel, PrivateChannel
 from support.bugs.selection_leaks import call_the_selected_member_first
 
@@ -16,8 +16,8 @@ DUMMY = b"\0"
 
 def change_replies(patch, *, to, change, only_once=False):
     """Changes the replies to one kind of call. Callers accept any final reply to a dummy call, so they still report."""
-    reply = Calls.reply
-    extract = Calls._extract_sealed_label
+    reply = MemberCalls.reply
+    extract = MemberCalls._extract_sealed_label
 
     def faulty_reply(calls, call, sender, now):
         is_spared = only_once and sender in calls._callers
@@ -29,8 +29,8 @@ def change_replies(patch, *, to, change, only_once=False):
         is_selected = member == calls._exchange.selected
         return extract(calls, answer, member) if is_selected else bytes(calls._sealed_label_length)
 
-    patch.setattr(Calls, "reply", faulty_reply)
-    patch.setattr(Calls, "_extract_sealed_label", extract_if_selected)
+    patch.setattr(MemberCalls, "reply", faulty_reply)
+    patch.setattr(MemberCalls, "_extract_sealed_label", extract_if_selected)
 
 
 def shortened(answer):
@@ -90,19 +90,19 @@ def choose_nonces(patch, *, nonce_for):
 
 def call_the_selected_member_last(patch):
     call_the_selected_member_first(patch)
-    selected_first = Calls._whom_to_call
-    patch.setattr(Calls, "_whom_to_call", lambda calls: selected_first(calls)[::-1])
+    selected_first = MemberCalls._whom_to_call
+    patch.setattr(MemberCalls, "_whom_to_call", lambda calls: selected_first(calls)[::-1])
 
 
 def repeat_the_real_call(patch):
-    begin = Calls.begin
+    begin = MemberCalls.begin
 
     def begin_and_repeat(calls, now):
         begin(calls, now)
         if calls._exchange.selected != calls._me:
             calls._retries.add(partial(calls._make_attempt, calls._exchange.selected), now)
 
-    patch.setattr(Calls, "begin", begin_and_repeat)
+    patch.setattr(MemberCalls, "begin", begin_and_repeat)
 
 
 IN_ONE_MESSAGE = {

@@ -10,13 +10,13 @@ from typing import Any
 from unittest import mock
 
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.peer.rules.pool_rule import PoolRule
 
 WORDS = 2**64
 Fault = tuple[type, str, Callable[..., Any]]  # a class, the name of its method, and the replacement
-_begin = Calls.begin
-_whom_to_call = Calls._whom_to_call
+_begin = MemberCalls.begin
+_whom_to_call = MemberCalls._whom_to_call
 _seal = Exchange.seal
 
 
@@ -57,15 +57,15 @@ def _flipping_half_as_often(label: int) -> Fault:
 def calling(keep: Callable[[Exchange, list[bytes]], list[bytes]]) -> Fault:
     """Returns the fault of calling only the selected member, and those others that ``keep`` returns."""
 
-    def whom_to_call(calls: Calls) -> list[bytes]:
+    def whom_to_call(calls: MemberCalls) -> list[bytes]:
         due = _whom_to_call(calls)
         kept = {*keep(calls._exchange, due), calls._exchange.selected}
         return [member for member in due if member in kept] or due[:1]
 
-    return Calls, "_whom_to_call", whom_to_call
+    return MemberCalls, "_whom_to_call", whom_to_call
 
 
-def _seal_own_true_label(calls: Calls, now: float) -> None:
+def _seal_own_true_label(calls: MemberCalls, now: float) -> None:
     with mock.patch.object(Exchange, "flip", lambda exchange: exchange._example.label):
         _begin(calls, now)
     calls._exchange._flipped_byte = None
@@ -121,7 +121,7 @@ FAULTS = {
     "ReportsTheFirstAnswer": (Exchange, "select_in_constant_time", lambda exchange, sealed_labels: sealed_labels[0]),
     "FlipsOnesHalfAsOften": _flipping_half_as_often(1),
     "FlipsZerosHalfAsOften": _flipping_half_as_often(0),
-    "TrueLabelForItself": (Calls, "begin", _seal_own_true_label),
+    "TrueLabelForItself": (MemberCalls, "begin", _seal_own_true_label),
     "OwnLabelForAnAbstention": (PoolRule, "_abstain", _report_own_label),
     "NoDummyCalls": calling(lambda exchange, due: []),
     "OnePeerSkipsOneCall": calling(lambda exchange, due: due[1:] if exchange._example.label_id == "1" else due),
@@ -136,7 +136,7 @@ def planted(name: str) -> Iterator[None]:
     correct = getattr(part, method)
 
     def replacement(self: Any, *arguments: Any, **keywords: Any) -> Any:
-        roster = self._roster if part is Calls else self.roster
+        roster = self._roster if part is MemberCalls else self.roster
         return (faulty if roster.adversary == "malicious" else correct)(self, *arguments, **keywords)
 
     _anew.seed(1)

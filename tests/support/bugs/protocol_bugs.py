@@ -457,8 +457,10 @@ def call_for_another_roster_answered(patch):
 
 @pool_bug("without also calling random members", adversary="curious")
 def no_stand_ins(patch):
-    whom = calls.Calls._whom_to_call
-    patch.setattr(calls.Calls, "_whom_to_call", lambda self: [] if self._exchange.selected == self._me else whom(self))
+    whom = calls.MemberCalls._whom_to_call
+    patch.setattr(
+        calls.MemberCalls, "_whom_to_call", lambda self: [] if self._exchange.selected == self._me else whom(self)
+    )
 
 
 @pool_bug("without an answer that it needs", first=31, adversary="curious")

@@ -2,7 +2,7 @@
 
 from p2p_labeldp.protocol.peer import public_events
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.peer.rules.malicious_learner_rule import MaliciousLearnerRule
 from p2p_labeldp.protocol.peer.state import Participant
 
@@ -22,25 +22,25 @@ def store_no_padding(patch):
     def sealed_label_or_nothing(calls):
         return calls._sealed_labels.get(calls._exchange.selected, b"")
 
-    patch.setattr(Calls, "sealed_label", property(sealed_label_or_nothing))
+    patch.setattr(MemberCalls, "sealed_label", property(sealed_label_or_nothing))
 
 
 def call_the_selected_member_first(patch):
-    whom_to_call = Calls._whom_to_call
+    whom_to_call = MemberCalls._whom_to_call
 
     def selected_first(calls):
         return sorted(whom_to_call(calls), key=lambda member: member != calls._exchange.selected)
 
-    patch.setattr(Calls, "_whom_to_call", selected_first)
+    patch.setattr(MemberCalls, "_whom_to_call", selected_first)
 
 
 def send_no_dummy_calls(patch):
-    whom_to_call = Calls._whom_to_call
+    whom_to_call = MemberCalls._whom_to_call
 
     def selected_only(calls):
         return [member for member in whom_to_call(calls) if member == calls._exchange.selected]
 
-    patch.setattr(Calls, "_whom_to_call", selected_only)
+    patch.setattr(MemberCalls, "_whom_to_call", selected_only)
 
 
 def seal_nothing_for_dummy_calls(patch):

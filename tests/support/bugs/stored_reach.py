@@ -1,10 +1,10 @@
 """A planted fault: a peer remembers across a restart whom it has reached, but not their sealed labels."""
 
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 
 
 def store_the_reach(patch):
-    reaches, begin, take = {}, Calls.begin, Calls.take_answer
+    reaches, begin, take = {}, MemberCalls.begin, MemberCalls.take_answer
 
     def begin_with_stored_reach(self, now):
         begin(self, now)
@@ -15,5 +15,5 @@ def store_the_reach(patch):
         reaches[self._me, self._roster.digest] = self.reach
         return valid
 
-    patch.setattr(Calls, "begin", begin_with_stored_reach)
-    patch.setattr(Calls, "take_answer", take_and_store)
+    patch.setattr(MemberCalls, "begin", begin_with_stored_reach)
+    patch.setattr(MemberCalls, "take_answer", take_and_store)

@@ -47,9 +47,9 @@ def sealing_off():
 def sealed_for_the_asker():
     """Members seal their answer for the requesting peer instead of the learner."""
     from p2p_labeldp.legacy.exchange_phase import ExchangePhase
-    from p2p_labeldp.protocol.peer.rules.calls import Calls
+    from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 
-    Calls.reply = _for_the_asker(Calls.reply, lambda calls: calls._out)
+    MemberCalls.reply = _for_the_asker(MemberCalls.reply, lambda calls: calls._out)
     ExchangePhase.reply = _for_the_asker(ExchangePhase.reply, lambda phase: phase._peer)
 
 

@@ -2,7 +2,7 @@
 
 from typing import Any, NamedTuple
 
-from p2p_labeldp.protocol.peer.checks.limit_declaration import NotNeeded, Refused
+from p2p_labeldp.protocol.peer.checks.limit_declaration import NotNeeded, RoundRefused
 from p2p_labeldp.protocol.peer.checks.limits import LIMITS, OF_OPTIONS
 
 
@@ -57,7 +57,7 @@ def as_options(values):
 def conflicting_options(kind, *, besides):
     """Returns for each limit's option, ``besides`` some, the options with which a peer refuses this kind of round."""
     further = [limit for limit in OF_OPTIONS if limit.option not in besides and limit.name in CASES]
-    ignored = (NotNeeded, Refused) if kind == "studies" else NotNeeded  # `join` has no option for either
+    ignored = (NotNeeded, RoundRefused) if kind == "studies" else NotNeeded  # `join` has no option for either
     concerned = [limit for limit in further if not isinstance(getattr(limit, kind), ignored)]
     return {limit.option: as_options(case_of(limit, kind).strict) for limit in concerned}
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from p2p_labeldp import ConfigurationError
 from p2p_labeldp.config import fields, from_mapping, uses
-from p2p_labeldp.config.directions import DIRECTIONS, Direction, protects_more
+from p2p_labeldp.config.directions import DIRECTIONS, ProtectionDirection, protects_more
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.experiment import config_checks
@@ -117,7 +117,7 @@ def in_conflict(command, pipeline, seed):
     own_uses = [use for use in uses.ALL if (use.command, use.pipeline) == (command, pipeline)]
     for key, direction in DIRECTIONS.items():
         possible = [use for use in own_uses if use in SCOPES[key].uses]
-        if not possible or direction is Direction.MORE_HIDDEN_COLUMNS:
+        if not possible or direction is ProtectionDirection.MORE_HIDDEN_COLUMNS:
             continue
         rng = random.Random(f"{seed} {command} {pipeline} {key}")
         for _ in range(_ATTEMPTS):

@@ -29,7 +29,7 @@ _SOME = 3  # different lists, or different last choices, that are no accident
 _MANY_PAIRS = 6  # different pairs; so many decimal numbers would hardly all look like lists
 
 
-class Meaning(Enum):
+class CellMeaning(Enum):
     """What the cells of a column are, if they have the shape of lists."""
 
     LISTS = auto()
@@ -72,20 +72,20 @@ class DigitLists:
         return self.end_in_choices and (self.ascend or self.firsts | self.lasts <= self.alone)
 
 
-def list_columns(rows: Rows, columns: Mapping[str, ColumnChoice], *, decimal: str | None) -> dict[str, Meaning]:
+def list_columns(rows: Rows, columns: Mapping[str, ColumnChoice], *, decimal: str | None) -> dict[str, CellMeaning]:
     """Returns those ``columns`` that are lists or can be. Their options and ``decimal`` are the user's."""
     shaped_as_lists = {name: lists_in(rows.column(name), choice) for name, choice in columns.items()}
     # A column that would be numbers even in a file of decimal points is evidence for the others.
     candidates = {
         name: lists
         for name, lists in shaped_as_lists.items()
-        if lists and _meaning(lists, {"."}, ",") is not Meaning.NUMBERS
+        if lists and _meaning(lists, {"."}, ",") is not CellMeaning.NUMBERS
     }
     if not candidates:
         return {}
     signs = {decimal} if decimal else evident_signs(rows.column(name) for name in columns if name not in candidates)
     meanings = {name: _meaning(lists, signs, field_separator(rows)) for name, lists in candidates.items()}
-    return {name: meaning for name, meaning in meanings.items() if meaning is not Meaning.NUMBERS}
+    return {name: meaning for name, meaning in meanings.items() if meaning is not CellMeaning.NUMBERS}
 
 
 def field_separator(rows: Rows) -> str:
@@ -150,27 +150,27 @@ def _is_measurement(text: str) -> bool:
     return number(text, "") is not None and not re.fullmatch(r"-\d+", text)
 
 
-def _meaning(lists: DigitLists, signs: Collection[str], separator: str) -> Meaning:
+def _meaning(lists: DigitLists, signs: Collection[str], separator: str) -> CellMeaning:
     """Decides between lists and numbers. ``signs`` are the decimal signs that the rest of the file shows."""
     if len(lists.several) < _SOME and len(lists.firsts) > MAX_CATEGORIES:  # typing errors among measurements
-        return Meaning.NUMBERS
+        return CellMeaning.NUMBERS
     if not lists.can_be_numbers:
-        return Meaning.LISTS
+        return CellMeaning.LISTS
     if not lists.end_in_choices or _have_thousands(lists) or 0 in lists.lasts:
-        return Meaning.NUMBERS
+        return CellMeaning.NUMBERS
     if lists.are_typical and len(lists.several) >= _MANY_PAIRS and len(lists.lasts) >= _SOME:
-        return Meaning.LISTS
+        return CellMeaning.LISTS
     has_points = "." in signs
     if "," in signs or (separator == ";" and not has_points):
-        return Meaning.NUMBERS
+        return CellMeaning.NUMBERS
     if lists.lasts == {5}:
         are_halves = len(lists.several) >= _SOME or not lists.ascend
-        return Meaning.NUMBERS if are_halves else Meaning.EITHER
+        return CellMeaning.NUMBERS if are_halves else CellMeaning.EITHER
     if lists.are_typical:
         has_two_boxes = len(lists.firsts) == 2
-        return Meaning.LISTS if len(lists.lasts) > 1 or has_two_boxes else Meaning.EITHER
+        return CellMeaning.LISTS if len(lists.lasts) > 1 or has_two_boxes else CellMeaning.EITHER
     speaks_for_lists = separator == "," or (has_points and separator != ";")
-    return Meaning.EITHER if speaks_for_lists else Meaning.NUMBERS
+    return CellMeaning.EITHER if speaks_for_lists else CellMeaning.NUMBERS
 
 
 def _have_thousands(lists: DigitLists) -> bool:

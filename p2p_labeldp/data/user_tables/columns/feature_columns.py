@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, 
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.columns.digit_lists import Meaning
+from p2p_labeldp.data.user_tables.columns.digit_lists import CellMeaning
 from p2p_labeldp.data.user_tables.columns.kept_columns import kept_column
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people, may_identify_people
@@ -205,7 +205,7 @@ def _leave_out_index(column: Column) -> Decision:
     return column.left_out("the index of a data frame", hint=hint)
 
 
-def _decide_by_content(column: Column, *, digits: Meaning | None) -> Decision:
+def _decide_by_content(column: Column, *, digits: CellMeaning | None) -> Decision:
     """``digits`` says whether the column lists choices in digits."""
     present = len(column.cells) - column.missing
     if not present:
@@ -219,14 +219,14 @@ def _decide_by_content(column: Column, *, digits: Meaning | None) -> Decision:
         return _unless_personal(column, _mostly_empty_column(column, digits=digits))
     if column.choice.kind == "category":
         return category_column(column)
-    if digits is Meaning.LISTS:
+    if digits is CellMeaning.LISTS:
         return list_columns.list_column(column, list_columns.of_digits(column))
-    if digits is Meaning.EITHER:
+    if digits is CellMeaning.EITHER:
         return digit_lists.question_about_lists(column)
     return _unless_personal(column, number_column(column) or _column_of_texts(column))
 
 
-def _mostly_empty_column(column: Column, *, digits: Meaning | None) -> Decision:
+def _mostly_empty_column(column: Column, *, digits: CellMeaning | None) -> Decision:
     """Asks about a column with many empty cells, unless it clearly has check boxes, where such a cell is an answer."""
     if (boxes := _as_check_boxes(column, digits=digits)) is not None:
         return boxes
@@ -237,11 +237,11 @@ def _mostly_empty_column(column: Column, *, digits: Meaning | None) -> Decision:
     return Decision(summary=column.summary("left out", why=why), findings=[question])
 
 
-def _as_check_boxes(column: Column, *, digits: Meaning | None) -> Decision | None:
-    if column.choice.kind is not None or digits is Meaning.EITHER:
+def _as_check_boxes(column: Column, *, digits: CellMeaning | None) -> Decision | None:
+    if column.choice.kind is not None or digits is CellMeaning.EITHER:
         return None
-    lists = list_columns.of_digits(column) if digits is Meaning.LISTS else list_columns.of_words(column)
-    if lists is None or list_columns.evidence_for(column, lists) is not list_columns.Evidence.CLEAR:
+    lists = list_columns.of_digits(column) if digits is CellMeaning.LISTS else list_columns.of_words(column)
+    if lists is None or list_columns.evidence_for(column, lists) is not list_columns.CheckBoxEvidence.CLEAR:
         return None
     decision = list_columns.list_column(column, lists)
     if decision.reading is None:

@@ -5,7 +5,7 @@ used without being asked for, and all its choices are features. With more, the c
 categories: it needs ``--keep``, and only its common choices are named, because people can add their own words.
 
 A few cells with a comma must not publish a column that would otherwise be left out. So wherever that depends on it, the
-``Evidence`` must be clear, and the command of ``look`` keeps no more choices than a column may have categories.
+``CheckBoxEvidence`` must be clear, and the command of ``look`` keeps no more choices than a column may have categories.
 """
 
 import math
@@ -67,7 +67,7 @@ def of_words(column: Column) -> Lists | None:
     return Lists({text: counts[text] for text in ticks}, ticks, separator)
 
 
-class Evidence(Enum):
+class CheckBoxEvidence(Enum):
     """How far the cells that combine common choices show check boxes.
 
     Check boxes give many combinations of few choices, whereas species or firms give a few among many.
@@ -80,17 +80,17 @@ class Evidence(Enum):
     CLEAR = auto()
 
 
-def evidence_for(column: Column, lists: Lists) -> Evidence:
+def evidence_for(column: Column, lists: Lists) -> CheckBoxEvidence:
     """Weighs the different cells that combine common choices, and their rows."""
     fewest = fewest_rows(len(column.cells))
     common = {key_of(choice) for choice, rows in _rows_of_choices(lists).items() if rows >= fewest}
     combinations = [text for text, choices in lists.ticks.items() if len(common.intersection(map(key_of, choices))) > 1]
     if len(combinations) < _SOME_COMBINATIONS * len(common) or not combinations:
-        return Evidence.SCANT
+        return CheckBoxEvidence.SCANT
     rows = sum(lists.counts[text] for text in combinations)
     has_many_rows = rows >= max(_MANY_ROWS, _MANY_ROWS_SHARE * sum(lists.counts.values()))
     has_many_combinations = len(combinations) >= _MANY_COMBINATIONS * len(common)
-    return Evidence.CLEAR if has_many_rows and has_many_combinations else Evidence.WEAK
+    return CheckBoxEvidence.CLEAR if has_many_rows and has_many_combinations else CheckBoxEvidence.WEAK
 
 
 def list_column(column: Column, lists: Lists) -> Decision:
@@ -102,7 +102,7 @@ def list_column(column: Column, lists: Lists) -> Decision:
     if is_ranking and has_few_cells:
         return category_column(column)
     evidence = evidence_for(column, lists)
-    if not has_few_cells and evidence is Evidence.SCANT:
+    if not has_few_cells and evidence is CheckBoxEvidence.SCANT:
         return category_column(column)
     rows_of_choices = _rows_of_choices(lists)
     choices = sorted(rows_of_choices)
@@ -114,7 +114,7 @@ def list_column(column: Column, lists: Lists) -> Decision:
     if not (has_few_cells or column.is_asked_for):
         why = f"it {'ranks' if is_ranking else 'lists'} choices, in more than {MAX_CATEGORIES} combinations"
         use = f"a feature for each of {len(choices)} choices"
-        is_like_categories = evidence is Evidence.CLEAR and len(choices) <= MAX_CATEGORIES
+        is_like_categories = evidence is CheckBoxEvidence.CLEAR and len(choices) <= MAX_CATEGORIES
         may_suggest = is_like_categories and not _singles_people_out(lists, is_ranking=is_ranking)
         return left_out_until_kept(column, choices, why=why, use=use, may_suggest=may_suggest)
 

@@ -81,7 +81,7 @@ class PublicColumn:
         return np.where(self.features[1][rows] == 1, np.nan, self.features[0][rows])
 
 
-class Found(NamedTuple):
+class PersonCodeColumn(NamedTuple):
     """A column of people's codes, the largest number of rows with one code, and the traits that show it."""
 
     name: str
@@ -92,7 +92,7 @@ class Found(NamedTuple):
 @np.errstate(invalid="ignore", over="ignore")  # an array can have infinite numbers
 def find(
     public: Mapping[str, PublicColumn], left_out: Mapping[str, Cells], row_hashes: npt.NDArray[np.uint64]
-) -> Found | None:
+) -> PersonCodeColumn | None:
     """Returns the column whose values seem to be people with several rows, if there is one.
 
     ``public`` has the columns that are features, and ``left_out`` the others except the label. ``row_hashes`` has a
@@ -113,7 +113,9 @@ def find(
         traits = comparison.traits(name, groups, is_text=name in left_out)
         if traits is not None and (groups.are_small or facts.intersection(traits)):
             # A person's income repeats too, so the column that is no feature, or has the most values, is named.
-            found.append(((name in left_out, len(groups.codes)), Found(name, int(groups.sizes.max()), traits)))
+            found.append(
+                ((name in left_out, len(groups.codes)), PersonCodeColumn(name, int(groups.sizes.max()), traits))
+            )
     return max(found, key=lambda one: one[0])[1] if found else None
 
 

@@ -59,7 +59,7 @@ _Votes: TypeAlias = dict[int, _Vote | None]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Evidence:
+class HeaderEvidence:
     """The votes of a line for ``names`` and for ``values``, and whether it has words in place of all numbers.
 
     ``possible_values`` counts all cells that fit into their columns, also those that a header could have as well.
@@ -78,7 +78,9 @@ class Evidence:
         return self.values > self.names and not self.has_words_for_numbers
 
 
-def evidence_of(line: Sequence[str], below: Sequence[Sequence[str]], *, label_place: int | None = None) -> Evidence:
+def evidence_of(
+    line: Sequence[str], below: Sequence[Sequence[str]], *, label_place: int | None = None
+) -> HeaderEvidence:
     """Counts the votes of a line. The rows ``below`` it have as many cells as it has.
 
     ``label_place`` is the place of the cell that the user has given as the name of the label's column.
@@ -119,7 +121,7 @@ def evidence_of(line: Sequence[str], below: Sequence[Sequence[str]], *, label_pl
         values += votes[_Vote.VALUE_OR_NAME]
     has_words_for_numbers = votes[_Vote.NAME_OF_NUMBERS] > 0 and not votes[_Vote.NUMBER]
     possible = votes[_Vote.VALUE] + votes[_Vote.NUMBER] + votes[_Vote.VALUE_OR_NAME]
-    return Evidence(
+    return HeaderEvidence(
         names=names,
         values=values,
         possible_values=possible,

@@ -15,7 +15,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, is_numbered, may_be_identifier
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.files.header_evidence import Evidence, evidence_of
+from p2p_labeldp.data.user_tables.files.header_evidence import HeaderEvidence, evidence_of
 from p2p_labeldp.data.user_tables.files.other_lines import real_rows
 from p2p_labeldp.data.user_tables.files.records import Part, Record, Records, check_size, collected
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
@@ -154,7 +154,7 @@ def checked_header_place(
     return None if own.is_row or (is_below_row and is_doubtful) else place
 
 
-def _evidence(cells: list[list[str]], place: int, known: Known = None) -> Evidence:
+def _evidence(cells: list[list[str]], place: int, known: Known = None) -> HeaderEvidence:
     """Compares a line with the rows below it, which can begin with a row name or end with a separator."""
     width = len(cells[place])
     below = [row for row in cells[place + 1 :] if len(row) in (width, width + 1)]

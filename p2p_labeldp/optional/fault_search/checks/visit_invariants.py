@@ -23,14 +23,16 @@ from p2p_labeldp.optional.fault_search.checks.witnessed import Witnessed
 _SIGNING_SECONDS = 60.0  # more than a visit takes, with its retries
 
 
-class Visit(NamedTuple):
+class WitnessedVisit(NamedTuple):
     """A start of a peer. ``return_by`` is its printed deadline, or None if it failed or had its outcome."""
 
     at: float
     return_by: float | None
 
 
-def violations(seen: Witnessed, visits: Mapping[Name, Sequence[Visit]], *, mail: float, quorum: int) -> Iterable[str]:
+def violations(
+    seen: Witnessed, visits: Mapping[Name, Sequence[WitnessedVisit]], *, mail: float, quorum: int
+) -> Iterable[str]:
     """Yields a line for each invariant that the simulated round ``seen`` violates.
 
     ``visits`` has the visits of each peer, the earliest first.
@@ -54,7 +56,7 @@ def violations(seen: Witnessed, visits: Mapping[Name, Sequence[Visit]], *, mail:
             yield f"cluster {cluster} lost {len(lost)} of its reports, although all members returned in time"
 
 
-def _find_time_of_quorum(visits: Mapping[Name, Sequence[Visit]], quorum: int) -> float:
+def _find_time_of_quorum(visits: Mapping[Name, Sequence[WitnessedVisit]], quorum: int) -> float:
     """Returns when ``quorum`` peers had first joined, of which none was overdue; inf if that never happened."""
     in_order = sorted((visit.at, visit.return_by, peer) for peer in visits for visit in visits[peer] if visit.return_by)
     return_by: dict[Name, float] = {}
@@ -65,5 +67,5 @@ def _find_time_of_quorum(visits: Mapping[Name, Sequence[Visit]], quorum: int) ->
     return math.inf
 
 
-def _is_punctual(visits: Sequence[Visit], mail: float) -> bool:
+def _is_punctual(visits: Sequence[WitnessedVisit], mail: float) -> bool:
     return all(later.at <= (earlier.return_by or earlier.at + mail) for earlier, later in pairwise(visits))

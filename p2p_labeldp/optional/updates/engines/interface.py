@@ -18,7 +18,7 @@ import numpy as np
 import numpy.typing as npt
 from msgspec import Meta
 
-from p2p_labeldp.config.fields import Default
+from p2p_labeldp.config.fields import ConfigDefault
 from p2p_labeldp.crypto.keys import KeyRing, Keys
 from p2p_labeldp.engines.interface import coins_of
 from p2p_labeldp.errors import ConfigurationError
@@ -157,7 +157,7 @@ class UpdateStudy:
     labels: npt.NDArray[np.integer]
     seed: int | None
     budget: float | None = None
-    peers_per_process: int = Default.ONE
+    peers_per_process: int = ConfigDefault.ONE
     simulated_clock: bool = False
 
     def __len__(self) -> int:

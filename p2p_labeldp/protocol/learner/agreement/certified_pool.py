@@ -14,7 +14,7 @@ from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.agreement.cluster_phase import ClusterState, ClusterTransition
 from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool, Waiting, to_bitset
-from p2p_labeldp.protocol.learner.agreement.pool_choice import Choice, best_pool
+from p2p_labeldp.protocol.learner.agreement.pool_choice import PoolChoice, best_pool
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.messages import GetPool, Refusal
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp
@@ -36,7 +36,7 @@ class CertifiedPool(ClusterPool):
     def _is_final(self, reach: int) -> bool:
         return reach == pool.everyone(self._size)
 
-    def _best_choice(self, minimum: int) -> Choice | None:
+    def _best_choice(self, minimum: int) -> PoolChoice | None:
         return best_pool(self._reaches, size=self._size, minimum=minimum)
 
     def _take_poll(self, poll: GetPool, member: bytes, now: float) -> Refusal | None:

@@ -38,7 +38,7 @@ from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.agreement.calling_pauses import CallingPauses
 from p2p_labeldp.protocol.learner.agreement.cluster_phase import ClusterPhase, ClusterState, ClusterTransition
 from p2p_labeldp.protocol.learner.agreement.outlook import Outlook, Prospect, longest_absence, stuck_from
-from p2p_labeldp.protocol.learner.agreement.pool_choice import Choice
+from p2p_labeldp.protocol.learner.agreement.pool_choice import PoolChoice
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp
@@ -91,7 +91,7 @@ class ClusterPool(ABC):
         self._reaches: dict[int, int] = {}  # the latest claims; a restarted member can claim less than before
         self._ever_reached: dict[int, int] = {}  # all that each member has claimed, to tell progress from repeats
         self._final: set[int] = set()  # members whose claim cannot get better
-        self._choice: Choice | None = None
+        self._choice: PoolChoice | None = None
         self._choice_is_current = True
 
         # The agreement
@@ -124,7 +124,7 @@ class ClusterPool(ABC):
         """Whether no later poll of a member can improve on this reachable set."""
 
     @abstractmethod
-    def _best_choice(self, minimum: int) -> Choice | None:
+    def _best_choice(self, minimum: int) -> PoolChoice | None:
         """Returns the best pool of at least ``minimum`` members that the reachable sets allow."""
 
     @abstractmethod
@@ -284,13 +284,13 @@ class ClusterPool(ABC):
         else:
             self._final.discard(place)
 
-    def _current_choice(self) -> Choice | None:
+    def _current_choice(self) -> PoolChoice | None:
         if not self._choice_is_current:
             self._choice = self._best_choice(self._minimum)
             self._choice_is_current = True
         return self._choice
 
-    def _fix_pool(self, choice: Choice, now: float) -> None:
+    def _fix_pool(self, choice: PoolChoice, now: float) -> None:
         bitmap = pool.bitmap(choice.members, self._size)
         self._store(Pooled(peer=self._out.name, at=now, cluster=self._roster.cluster, pool=bitmap))
 
@@ -345,7 +345,7 @@ class ClusterPool(ABC):
     def _have_enough_ended(self) -> bool:
         return (self._finished | self._leavers).bit_count() >= self._minimum
 
-    def _has_expected_reports(self, choice: Choice) -> bool:
+    def _has_expected_reports(self, choice: PoolChoice) -> bool:
         return choice.reporters >= min(self._minimum, self._size - self._leavers.bit_count())
 
     def _fix_pool_if_good_enough(self, now: float, *, is_overdue: bool, pause: float) -> None:

@@ -43,7 +43,7 @@ from p2p_labeldp.protocol.learner.agreement.certified_pool import CertifiedPool
 from p2p_labeldp.protocol.learner.agreement.cluster_pool import Waiting
 from p2p_labeldp.protocol.learner.agreement.mailbox import Mailbox
 from p2p_labeldp.protocol.learner.agreement.silence import Silence
-from p2p_labeldp.protocol.learner.outages import Outages
+from p2p_labeldp.protocol.learner.outages import OutageTracker
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Post, Refusal
@@ -74,7 +74,7 @@ class MailPool(CertifiedPool):
         usual_silence = max(manifest.mail, waiting.GONE_SECONDS)
         longest_silence = max(usual_silence, self._last_reports_timeout)
         self._silence = Silence(machine, cluster=roster.cluster, usual=usual_silence, longest=longest_silence)
-        self._outages = Outages(math.inf)  # after a long gap, each member is late itself
+        self._outages = OutageTracker(math.inf)  # after a long gap, each member is late itself
         self._late_returns: Counter[int] = Counter()  # by place
         self._endorsements_are_overdue = False
 

@@ -22,14 +22,14 @@ from numpy.typing import NDArray
 from p2p_labeldp.protocol import pool
 
 
-class Choice(NamedTuple):
+class PoolChoice(NamedTuple):
     """A pool, and the number of its members that reach all of it."""
 
     members: int
     reporters: int
 
 
-def best_pool(reaches: Mapping[int, int], *, size: int, minimum: int) -> Choice | None:
+def best_pool(reaches: Mapping[int, int], *, size: int, minimum: int) -> PoolChoice | None:
     """Returns the best pool of at least ``minimum`` members that the search finds, or None if none gives a report.
 
     ``reaches`` has the reachable set of each member that has claimed one, by its index in the roster of ``size``
@@ -51,7 +51,7 @@ def best_pool(reaches: Mapping[int, int], *, size: int, minimum: int) -> Choice 
         reporters = int(weights[gap_counts == 0].sum())
         score = reporters * pool_size
         if score > best_score:
-            best = Choice(members, reporters)
+            best = PoolChoice(members, reporters)
             best_score = score
 
         votes = (weights / np.maximum(gap_counts, 1)) @ gaps

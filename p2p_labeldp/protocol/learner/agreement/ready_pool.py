@@ -11,7 +11,7 @@ from dataclasses import replace
 from p2p_labeldp.events import Pooled
 from p2p_labeldp.protocol.learner.agreement.cluster_phase import ClusterTransition
 from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool, to_bitset
-from p2p_labeldp.protocol.learner.agreement.pool_choice import Choice
+from p2p_labeldp.protocol.learner.agreement.pool_choice import PoolChoice
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp
 
@@ -33,11 +33,11 @@ class ReadyPool(ClusterPool):
         """A member polls only when the exchange is over."""
         return True
 
-    def _best_choice(self, minimum: int) -> Choice | None:
+    def _best_choice(self, minimum: int) -> PoolChoice | None:
         ready = to_bitset(place for place, reach in self._reaches.items() if reach)
         if ready.bit_count() < minimum:
             return None
-        return Choice(ready, ready.bit_count())
+        return PoolChoice(ready, ready.bit_count())
 
     def recall(self, event: Pooled | Certified | GaveUp) -> None:
         super().recall(event)

@@ -27,7 +27,7 @@ import math
 from collections import OrderedDict
 from collections.abc import Iterable
 
-from p2p_labeldp.protocol.learner.outages import Outages
+from p2p_labeldp.protocol.learner.outages import OutageTracker
 from p2p_labeldp.protocol.stored_events import Visited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
@@ -59,7 +59,7 @@ class Attendance:
         self._heard_before_absence: dict[bytes, float] = {}  # not for the peers that the operator has left out
 
         self._stored_at: dict[bytes, float] = {}
-        self._outages = Outages(self._interval)
+        self._outages = OutageTracker(self._interval)
 
         # Peers that stay online
         self._recorded_at: dict[bytes, float] = {}  # for the peers that have not polled since their record

@@ -35,7 +35,7 @@ _DUE_ALARM = "confirm"
 _RETRY_ALARM = "confirm again"
 
 
-class Confirmations:
+class RecordConfirmations:
     """Sends stored records back to their signers.
 
     Args:

@@ -31,7 +31,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
-from p2p_labeldp.protocol.learner.discovery.confirmations import Confirmations
+from p2p_labeldp.protocol.learner.discovery.confirmations import RecordConfirmations
 from p2p_labeldp.protocol.learner.discovery.gossip_survey import GossipSurvey
 from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
@@ -46,7 +46,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 RECOVERY_PERIODS = 3  # gossip periods after a restart in which the learner collects the peer records again
 
 
-class Joining:
+class LearnerJoining:
     """Lets peers join, and owns their records and the alarms. ``Collector`` explains the arguments that are not listed.
 
     Args:
@@ -94,7 +94,7 @@ class Joining:
             finished=self._on_gossip_finished,
             overdue=self._on_gossip_overdue,
         )
-        self._confirmations = Confirmations(out, period=self._period, on_progress=self.survey.note_progress)
+        self._confirmations = RecordConfirmations(out, period=self._period, on_progress=self.survey.note_progress)
         self.discovery = PeerDiscovery(
             machine=out,
             census=self.records,

@@ -47,7 +47,7 @@ class Presence:
         return len(set(self.present).difference(self.silent))
 
 
-class EarlyStart:
+class EarlyStartControl:
     """Says who has joined, and ends joining on request.
 
     Args:

@@ -30,7 +30,7 @@ DELIVERY_ALARM = "deliver"
 
 
 @dataclass(slots=True)
-class _Queue:
+class _MemberQueue:
     """What a member has still to get."""
 
     messages: list[Message]  # the next one first
@@ -77,7 +77,7 @@ class RosterDelivery:
             out, DELIVERY_ALARM, beat=interval, at_once=MAX_PENDING, kinds=bool(manifest.grace_period)
         )
 
-        self._queues: dict[Address, _Queue] = {}
+        self._queues: dict[Address, _MemberQueue] = {}
         self.informed: set[bytes] = set()  # ids of the members that have given a final reply
         self.accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, ascending
         self.refused: set[bytes] = set()
@@ -91,7 +91,9 @@ class RosterDelivery:
         self.times = DeliveryTimes(started_at=now, news_at=now)
         for member, message in rosters.items():
             if has_port(member.host):
-                self._queues[member] = _Queue([message], has_records=member.peer_id in have_records, is_untried=True)
+                self._queues[member] = _MemberQueue(
+                    [message], has_records=member.peer_id in have_records, is_untried=True
+                )
         self._send_next(self._queues, now)
 
     def follow_with(self, message: Message, now: float, *, except_to: Collection[Address]) -> None:
@@ -100,7 +102,7 @@ class RosterDelivery:
             if member not in except_to:
                 queue.messages.append(message)
         ready = [member for member in self.accepted if member not in except_to]
-        self._queues.update({member: _Queue([message]) for member in ready})
+        self._queues.update({member: _MemberQueue([message]) for member in ready})
         self._send_next(ready, now)
 
     def stop(self) -> None:

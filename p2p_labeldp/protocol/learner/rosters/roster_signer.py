@@ -16,7 +16,7 @@ from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.events import Name
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.learner.discovery.joining import Joining
+from p2p_labeldp.protocol.learner.discovery.joining import LearnerJoining
 from p2p_labeldp.protocol.learner.rosters import early_endings, merging
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.rosters.early_endings import EarlyEndings
@@ -44,7 +44,7 @@ class RosterSigner:
     def __init__(
         self,
         out: Outbox,
-        joining: Joining,
+        joining: LearnerJoining,
         rules: RuleChoice,
         *,
         opened: OpenedManifest,

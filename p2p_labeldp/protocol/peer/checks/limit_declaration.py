@@ -1,7 +1,7 @@
 """What each entry of ``limits`` declares: the option of a limit, and how every kind of round treats it.
 
-There are four kinds of round, and ``Limit`` has no default for any of them. So nobody can add a limit without deciding
-what happens to it in each kind.
+There are four kinds of round, and ``LimitDeclaration`` has no default for any of them. So nobody can add a limit
+without deciding what happens to it in each kind.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class PassedOn:
 
 
 @dataclass(frozen=True, slots=True)
-class Refused:
+class RoundRefused:
     """This kind of round cannot check the limit, so a peer that sets it takes no part in such a round.
 
     The learner chooses between resampling and a masked sum, so there the peer refuses the manifest. The owner chooses
@@ -67,7 +67,7 @@ class CheckedElsewhere:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Limit:
+class LimitDeclaration:
     """One limit that the owner of a peer can set.
 
     Args:
@@ -86,10 +86,10 @@ class Limit:
         name: Its field of ``Policy``. ``limits`` fills it in.
     """
 
-    resampling: Checked[OfferedRoster] | Refused | NotNeeded | CheckedElsewhere
-    masked_sums: Checked[OfferedSum] | Refused | NotNeeded | CheckedElsewhere
-    updates: PassedOn | Refused | NotNeeded
-    studies: Checked[OfferedStudy] | Refused | NotNeeded
+    resampling: Checked[OfferedRoster] | RoundRefused | NotNeeded | CheckedElsewhere
+    masked_sums: Checked[OfferedSum] | RoundRefused | NotNeeded | CheckedElsewhere
+    updates: PassedOn | RoundRefused | NotNeeded
+    studies: Checked[OfferedStudy] | RoundRefused | NotNeeded
     default: Any = None
     allowed: Callable[[Any], str | None] | None = None
     option: str = ""
@@ -123,7 +123,7 @@ class Limit:
         """Returns why this limit keeps a peer from joining a round of labels, or None if it does not."""
         is_masked_sum = opened.manifest.masking is not None
         treatment = self.masked_sums if is_masked_sum else self.resampling
-        if isinstance(treatment, Refused) and self.is_set_in(own):
+        if isinstance(treatment, RoundRefused) and self.is_set_in(own):
             kind = "a masked sum" if is_masked_sum else "resampling"
             return f"policy: {self.option or self.name} is set, but it cannot be checked in {kind}"
         if isinstance(treatment, Checked) and treatment.manifest is not None:
@@ -132,7 +132,7 @@ class Limit:
 
 
 def against_offer(
-    treatment: Checked[Offer] | Refused | NotNeeded | CheckedElsewhere, own: OwnLimits, offer: Offer
+    treatment: Checked[Offer] | RoundRefused | NotNeeded | CheckedElsewhere, own: OwnLimits, offer: Offer
 ) -> str | None:
     """Returns why a limit with this treatment makes a peer refuse an offer, or None if it does not."""
     if isinstance(treatment, Checked) and treatment.offer is not None:

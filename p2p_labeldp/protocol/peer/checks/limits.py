@@ -24,10 +24,10 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.peer.checks.limit_declaration import (
     Checked,
     CheckedElsewhere,
-    Limit,
+    LimitDeclaration,
     NotNeeded,
     PassedOn,
-    Refused,
+    RoundRefused,
 )
 from p2p_labeldp.user_io.wording import counted
 
@@ -253,7 +253,7 @@ class PeerLimits:
     A new limit comes last, because a pickle has the values without their names.
     """
 
-    epsilon: float | None = Limit(
+    epsilon: float | None = LimitDeclaration(
         option="--max-epsilon",
         metavar="E",
         help="Largest epsilon of a round against the learner alone. Default: no limit.",
@@ -266,7 +266,7 @@ class PeerLimits:
     ).as_field()
 
     # ``Policy.against_all_releases`` also compares this limit with the total of the label's releases.
-    local_epsilon: float | None = Limit(
+    local_epsilon: float | None = LimitDeclaration(
         option="--max-local-epsilon",
         metavar="E",
         help="Largest epsilon against the learner and all members, for all releases of the label together."
@@ -279,7 +279,7 @@ class PeerLimits:
         studies=Checked(_local_epsilon_of_study),
     ).as_field()
 
-    colluders: int | None = Limit(
+    colluders: int | None = LimitDeclaration(
         option="--colluders",
         metavar="T",
         help="Members that may collude with the learner, for --max-colluder-epsilon.",
@@ -287,11 +287,11 @@ class PeerLimits:
         strictest=max,
         resampling=CheckedElsewhere("the check of colluder_epsilon"),
         masked_sums=CheckedElsewhere("the check of colluder_epsilon"),
-        updates=Refused(),
-        studies=Refused(),
+        updates=RoundRefused(),
+        studies=RoundRefused(),
     ).as_field()
 
-    colluder_epsilon: float | None = Limit(
+    colluder_epsilon: float | None = LimitDeclaration(
         option="--max-colluder-epsilon",
         metavar="E",
         help="Largest epsilon of a round against the learner and T colluding members. Default: no limit.",
@@ -299,11 +299,11 @@ class PeerLimits:
         strictest=min,
         resampling=Checked(_colluder_epsilon_of_roster),
         masked_sums=Checked(_colluder_epsilon_of_sum),
-        updates=Refused(),
+        updates=RoundRefused(),
         studies=Checked(_colluder_epsilon_of_study),
     ).as_field()
 
-    minimum_size: int = Limit(
+    minimum_size: int = LimitDeclaration(
         default=DEFAULT_MINIMUM_SIZE,
         option="--minimum-size",
         metavar="S",
@@ -311,12 +311,12 @@ class PeerLimits:
         allowed=_allowed_size,
         resampling=Checked(_minimum_size_of_roster, manifest=_minimum_size_of_manifest),
         masked_sums=Checked(manifest=_minimum_size_of_manifest),
-        updates=Refused(),
-        studies=Refused(),
+        updates=RoundRefused(),
+        studies=RoundRefused(),
     ).as_field()
 
     # The required label space, in order.
-    classes: tuple[str, ...] | None = Limit(
+    classes: tuple[str, ...] | None = LimitDeclaration(
         option="--classes",
         resampling=Checked(manifest=_classes_of_manifest),
         masked_sums=Checked(manifest=_classes_of_manifest),
@@ -325,7 +325,7 @@ class PeerLimits:
     ).as_field()
 
     # The id of the required learner, 32 bytes.
-    learner: bytes | None = Limit(
+    learner: bytes | None = LimitDeclaration(
         option="--learner",
         resampling=Checked(manifest=_learner_of_manifest),
         masked_sums=Checked(manifest=_learner_of_manifest),
@@ -334,7 +334,7 @@ class PeerLimits:
     ).as_field()
 
     # The id of the key with which the round must admit peers, 32 bytes. Here None means that it must be open to all.
-    enrolment_key: bytes | None = Limit(
+    enrolment_key: bytes | None = LimitDeclaration(
         option="--enrolment-key",
         resampling=Checked(manifest=_enrolment_key_of_manifest),
         masked_sums=Checked(manifest=_enrolment_key_of_manifest),
@@ -343,27 +343,27 @@ class PeerLimits:
     ).as_field()
 
     # The shortest accepted exchange phase of a deployed round; see ``timeouts``. Only a program can set it.
-    least_exchange_seconds: float = Limit(
+    least_exchange_seconds: float = LimitDeclaration(
         default=LEAST_EXCHANGE_SECONDS,
         resampling=Checked(manifest=_exchange_seconds_of_manifest),
         masked_sums=NotNeeded("it hides the time of calls between members, and a masked sum has none"),
         updates=NotNeeded("it hides the time of calls between members, and private updates have none"),
-        studies=Refused(),
+        studies=RoundRefused(),
     ).as_field()
 
     # Trust includes that the learner does not watch the network. The peers of a local run always trust their learner.
-    trust_learner: bool = Limit(
+    trust_learner: bool = LimitDeclaration(
         default=False,
         option="--trust-learner",
         help="Trust the learner to follow the protocol. Without this, a roster that is not made against a malicious"
         " learner must meet --max-epsilon and --max-colluder-epsilon with its local epsilon.",
         resampling=CheckedElsewhere("the checks of epsilon and colluder_epsilon"),
         masked_sums=NotNeeded("the epsilon of a masked sum holds against a malicious learner"),
-        updates=Refused(),
+        updates=RoundRefused(),
         studies=Checked(_trust_of_study),
     ).as_field()
 
-    delta: float | None = Limit(
+    delta: float | None = LimitDeclaration(
         option="--max-delta",
         metavar="D",
         help="Largest delta of a round. It is 1/S^2 in a cluster of S members, so 0.0025 needs 20. Default: no limit.",
@@ -375,29 +375,29 @@ class PeerLimits:
         studies=Checked(_delta_of_study),
     ).as_field()
 
-    mechanism: str | None = Limit(
+    mechanism: str | None = LimitDeclaration(
         option="--mechanism",
         metavar="resampling|masked_counts",
         help="Take part only in rounds of this mechanism. Default: the learner chooses.",
         allowed=_allowed_mechanism,
         resampling=Checked(manifest=_mechanism_of_manifest),
         masked_sums=Checked(manifest=_mechanism_of_manifest),
-        updates=Refused(),
-        studies=Refused(),
+        updates=RoundRefused(),
+        studies=RoundRefused(),
     ).as_field()
 
 
-LABEL_BUDGET = Limit(
+LABEL_BUDGET = LimitDeclaration(
     name="label_budget",
     option="--label-budget",
     resampling=CheckedElsewhere("Ledger.against_roster in label_ledger"),
     masked_sums=CheckedElsewhere("Ledger.against_sum in label_ledger"),
-    updates=Refused(),
-    studies=Refused(),
+    updates=RoundRefused(),
+    studies=RoundRefused(),
 )
 """The only limit that is no field of ``PeerLimits``. It lives in the ledger, which knows the earlier releases."""
 
-LIMITS: tuple[Limit, ...] = (
+LIMITS: tuple[LimitDeclaration, ...] = (
     *(replace(field.metadata["limit"], name=field.name) for field in fields(PeerLimits)),
     LABEL_BUDGET,
 )
@@ -410,14 +410,14 @@ OF_STUDIES = tuple(limit for limit in OF_OPTIONS if isinstance(limit.studies, Ch
 """The limits for which ``join`` has an option."""
 
 
-def fields_of(limits: Iterable[Limit]) -> list[tuple[str, Any, Any]]:
+def fields_of(limits: Iterable[LimitDeclaration]) -> list[tuple[str, Any, Any]]:
     """Returns the argument, the type and the default of each limit, from which a class of options or keys is made."""
     types = get_type_hints(PeerLimits)
     return [(limit.argument, types[limit.name], limit.default) for limit in limits]
 
 
 @cache
-def in_order(*first: str) -> tuple[Limit, ...]:
+def in_order(*first: str) -> tuple[LimitDeclaration, ...]:
     """Returns all limits of ``PeerLimits``, beginning with the named ones.
 
     A round that exceeds several limits is refused for the first of them, so the order decides what the owner reads.

@@ -18,7 +18,7 @@ from p2p_labeldp.protocol.gossip.directory import PeerRecord
 from p2p_labeldp.protocol.gossip.record_set import GossipSet
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger, Spent
 from p2p_labeldp.protocol.peer.checks.policy import Policy
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 
@@ -40,7 +40,9 @@ class Approval(NamedTuple):
 class RosterCheck:
     """The conditions of one peer. It changes nothing, and knows only the id of the label."""
 
-    def __init__(self, context: PeerContext, *, policy: Policy, ledger: Ledger, label_id: str, state_id: bytes) -> None:
+    def __init__(
+        self, context: PeerRoundContext, *, policy: Policy, ledger: Ledger, label_id: str, state_id: bytes
+    ) -> None:
         self._context = context
         self._opened = context.opened
         self._me = context.keys.peer_id

@@ -29,7 +29,7 @@ _OPTIONS = {limit.name: limit.option for limit in LIMITS}
 _NEW_ROSTER = b""  # in place of a digest, so that it equals none in the ledger
 
 
-class Need(NamedTuple):
+class NeededLimit(NamedTuple):
     """The ``least`` value of a ``limit`` that any roster could meet. A message calls that value ``what``."""
 
     limit: str
@@ -58,10 +58,10 @@ def against_resampling(
     needs = [need_of_local_epsilon(spent.local_epsilon, is_first_release=spent.releases == 1)]
     if earlier_flip is not None or flip == 0:  # the other members then add no protection
         because = "the round flips no label" if earlier_flip is None else "the label was released in another roster"
-        needs.append(Need("epsilon", "epsilon", local_epsilon, because))
-        needs.append(Need("colluder_epsilon", name_of_colluder_epsilon(policy), local_epsilon, because))
+        needs.append(NeededLimit("epsilon", "epsilon", local_epsilon, because))
+        needs.append(NeededLimit("colluder_epsilon", name_of_colluder_epsilon(policy), local_epsilon, because))
     size = _largest_roster(has_relaying=bool(manifest.mail), has_port=has_port)
-    needs.append(Need("delta", "delta", planning.roster_delta(size), f"a roster has at most {size} members"))
+    needs.append(NeededLimit("delta", "delta", planning.roster_delta(size), f"a roster has at most {size} members"))
     if objection := objection_to(needs, policy):
         return objection
 
@@ -80,9 +80,11 @@ def _largest_roster(*, has_relaying: bool, has_port: bool) -> int:
     return roster.MAX_CERTIFIABLE_SIZE if has_relaying else MAX_CLUSTER_SIZE
 
 
-def need_of_local_epsilon(least: float, *, is_first_release: bool) -> Need:
+def need_of_local_epsilon(least: float, *, is_first_release: bool) -> NeededLimit:
     """Returns the need of a label whose releases together would have the local epsilon ``least``."""
-    return Need("local_epsilon", "local epsilon", least, "" if is_first_release else "all releases of the label count")
+    return NeededLimit(
+        "local_epsilon", "local epsilon", least, "" if is_first_release else "all releases of the label count"
+    )
 
 
 def name_of_colluder_epsilon(policy: Policy) -> str:
@@ -90,7 +92,7 @@ def name_of_colluder_epsilon(policy: Policy) -> str:
     return f"epsilon with {counted(policy.colluders or 0, 'colluding member')}"
 
 
-def objection_to(needs: list[Need], policy: Policy) -> Objection | None:
+def objection_to(needs: list[NeededLimit], policy: Policy) -> Objection | None:
     """Explains the first limit that is too strict, and names all of them, so that one more start is enough."""
     limits = {need: getattr(policy, need.limit) for need in needs}
     unmet = [need for need, limit in limits.items() if limit is not None and need.least > limit]

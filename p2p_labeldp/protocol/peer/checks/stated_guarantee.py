@@ -3,11 +3,13 @@
 from p2p_labeldp.events import Guaranteed, Name
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.peer.checks.roster_check import Approval
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 
-def event_of(accepted: OpenedRoster, approval: Approval, context: PeerContext, *, peer: Name, now: float) -> Guaranteed:
+def event_of(
+    accepted: OpenedRoster, approval: Approval, context: PeerRoundContext, *, peer: Name, now: float
+) -> Guaranteed:
     """Returns the event for a roster, from what ``roster_check`` has found it to cost."""
     opened = context.opened
     signed = accepted.roster

@@ -19,7 +19,7 @@ from p2p_labeldp.protocol.letters import VISITS
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.checks import stated_guarantee
 from p2p_labeldp.protocol.peer.checks.roster_check import Approval, RosterCheck
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.peer.phase import Alarm, PeerPhase, PeerState, Transition
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
 from p2p_labeldp.protocol.roster import OpenedRoster, open_roster
@@ -35,7 +35,7 @@ ROSTER_SHARE = 0.4  # first part of the exchange phase, over which the requests 
 class Newcomer(Outbox, Protocol):
     """What the parts that lead to a roster get of their peer. They can neither read the label nor spend it."""
 
-    context: PeerContext
+    context: PeerRoundContext
     phase: PeerPhase
     schedule: PeerSchedule
     directory: Directory

@@ -25,7 +25,7 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
 
 
-class Joining:
+class PeerJoining:
     """Creates and starts those parts. ``Peer`` explains the arguments that are not listed.
 
     Args:

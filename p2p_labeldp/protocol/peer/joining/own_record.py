@@ -16,7 +16,7 @@ from p2p_labeldp.data.labels import Example
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, sign_record
 from p2p_labeldp.protocol.messages import AnyMessage, Push, Refusal, Topic
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
 from p2p_labeldp.protocol.stored_events import JoinedAs
@@ -34,7 +34,7 @@ _RETRY_SECONDS = 1.0  # after a learner that is down or starting has refused the
 class RecordOwner(Outbox, Protocol):
     """What the record needs of its peer. Of the example, it reads only the id of the label."""
 
-    context: PeerContext
+    context: PeerRoundContext
     directory: Directory
     example: Example
     round_secret: bytes

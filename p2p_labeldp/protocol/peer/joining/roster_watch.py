@@ -20,7 +20,7 @@ from collections.abc import Callable
 
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Message, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.peer.phase import EndRound, PeerPhase, PeerState
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
 from p2p_labeldp.runtime import waiting
@@ -38,7 +38,7 @@ class RosterWatch:
     def __init__(
         self,
         out: Outbox,
-        context: PeerContext,
+        context: PeerRoundContext,
         phase: PeerPhase,
         *,
         take: Callable[[RosterReply | Refusal, float], Message],

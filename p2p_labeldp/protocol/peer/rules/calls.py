@@ -33,7 +33,7 @@ from p2p_labeldp.events import SHORT_ID, Answered, Held
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, Refusal
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.rules.channel import Channel, ChannelKeys
 from p2p_labeldp.protocol.peer.sealed_labels import check_length
@@ -50,7 +50,7 @@ IN_FLIGHT_FRACTION = 1 / 8
 MIN_IN_FLIGHT = 4
 
 
-class Calls:
+class MemberCalls:
     """Sends and answers the calls of a peer that has accepted a roster and selected a member.
 
     It owns the channels, the sealed labels that it has received, the reachable set, and the alarm ``ALARM``. From
@@ -66,7 +66,7 @@ class Calls:
     def __init__(
         self,
         out: Outbox,
-        context: PeerContext,
+        context: PeerRoundContext,
         schedule: Timeouts,
         *,
         exchange: Exchange,

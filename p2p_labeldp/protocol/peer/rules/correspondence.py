@@ -19,12 +19,12 @@ from functools import cached_property
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import letters
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, CallReply, GetPool, Mail, Post
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.outbox import Outbox
 
 
-class RelayedCalls(Calls):
+class RelayedCalls(MemberCalls):
     """Sends only the calls that are not relayed. ``Correspondence`` asks it for the others, and brings the answers."""
 
     @cached_property

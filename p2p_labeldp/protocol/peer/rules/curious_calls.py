@@ -13,11 +13,11 @@ import math
 import random
 
 from p2p_labeldp.errors import ProtocolError
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.runtime import waiting
 
 
-class CuriousCalls(Calls):
+class CuriousCalls(MemberCalls):
     """Calls the selected member or decoys, and logs nothing about them."""
 
     # A single call cannot be overtaken by another one, so only a timeout shows that it is lost.

@@ -21,11 +21,11 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Ready, Reason, Tallied
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import AnyMessage, Call, GetPool, Message, PoolReply, Refusal, Report
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.peer.phase import Alarm, PeerPhase, Transition
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.rules.calls import Calls
+from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.peer.rules.channel import ChannelKeys
 from p2p_labeldp.protocol.peer.rules.polls import Polls
 from p2p_labeldp.protocol.peer.rules.report_delivery import ReportDelivery
@@ -41,7 +41,7 @@ from p2p_labeldp.runtime.retries import is_final
 class CommittedPeer(Outbox, Protocol):
     """What a rule gets of its peer. It can have the label flipped and released with ``spend``, but cannot read it."""
 
-    context: PeerContext
+    context: PeerRoundContext
     phase: PeerPhase
     schedule: PeerSchedule
     features: tuple[float, ...]
@@ -64,7 +64,7 @@ class PoolRule(RosterRule):
     member, or restores that selection after a restart.
     """
 
-    CALLS = Calls
+    CALLS = MemberCalls
     needed_until = 0.0  # when any member is cleared, the pool is fixed and later calls are of no use
 
     def __init__(self, peer: CommittedPeer, exchange: Exchange) -> None:

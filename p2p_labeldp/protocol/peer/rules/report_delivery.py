@@ -19,7 +19,7 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal, Report
-from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.peer.phase import EndRound
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
 from p2p_labeldp.protocol.roster import OpenedRoster
@@ -38,7 +38,7 @@ class ReportDelivery:
     """
 
     def __init__(
-        self, out: Outbox, context: PeerContext, timeouts: Timeouts, *, features: tuple[float, ...], end: EndRound
+        self, out: Outbox, context: PeerRoundContext, timeouts: Timeouts, *, features: tuple[float, ...], end: EndRound
     ) -> None:
         self._out = out
         self._context = context

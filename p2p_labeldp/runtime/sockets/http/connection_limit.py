@@ -55,7 +55,7 @@ class _Limit:
 
     capacity: int
     used: int = 0
-    waiting: list[tuple[_Rank, _Request]] = field(default_factory=list)
+    waiting: list[tuple[_Rank, _QueuedRequest]] = field(default_factory=list)
 
 
 @dataclass(slots=True, eq=False)
@@ -69,21 +69,21 @@ class _Host:
 
 
 @dataclass(slots=True, eq=False)
-class _Queue:
+class _AddressQueue:
     """An address with open or waiting requests."""
 
     place: HostPort
     host: _Host
     limit: _Limit
-    requests: dict[_Request, None] = field(default_factory=dict)
+    requests: dict[_QueuedRequest, None] = field(default_factory=dict)
     parties: Counter[bytes] = field(default_factory=Counter)
-    early_retries: dict[bytes, list[_Request]] = field(default_factory=dict)  # by their parties
+    early_retries: dict[bytes, list[_QueuedRequest]] = field(default_factory=dict)  # by their parties
     responses: int = 0
 
 
 @dataclass(slots=True, eq=False)
-class _Request:
-    queue: _Queue
+class _QueuedRequest:
+    queue: _AddressQueue
     rank: _Rank
     news: asyncio.Future[None] | None = None  # done when a waiting request is granted or set aside
     is_set_aside: bool = False
@@ -144,7 +144,7 @@ class ConnectionLimit:
         self._usual = _Limit(in_all)
         self._to_silent = _Limit(max(spare // 4, 1))  # the rest is for requests that become overdue
 
-        self._queues: dict[HostPort, _Queue] = {}
+        self._queues: dict[HostPort, _AddressQueue] = {}
         self._hosts: dict[str, _Host] = {}
         self._silent: dict[HostPort | str, None] = {}  # addresses and hosts; the oldest first
         self._senders: Counter[bytes] = Counter()  # their open and waiting requests
@@ -187,7 +187,7 @@ class ConnectionLimit:
         """
         queue = self._queues.get(place) or self._new_queue(place)
         is_early_retry = bool(parties and queue.parties[parties])
-        request = _Request(queue, rank=(is_early_retry, next(self._arrivals)))
+        request = _QueuedRequest(queue, rank=(is_early_retry, next(self._arrivals)))
         if is_early_retry:
             queue.early_retries.setdefault(parties, []).append(request)
         queue.requests[request] = None
@@ -211,16 +211,16 @@ class ConnectionLimit:
     def _max_per_host(self) -> int:
         return max(self._window.connections // 2, 1)
 
-    def _new_queue(self, place: HostPort) -> _Queue:
+    def _new_queue(self, place: HostPort) -> _AddressQueue:
         name = place[0]
         if name not in self._hosts:
             usual = _MAX_PER_SILENT_HOST if name in self._silent else self._max_per_host
             self._hosts[name] = _Host(_Limit(usual), _Limit(max(self._to_silent.capacity // 4, 1)))
         self._hosts[name].addresses += 1
-        self._queues[place] = _Queue(place, self._hosts[name], _Limit(self._max_per_address))
+        self._queues[place] = _AddressQueue(place, self._hosts[name], _Limit(self._max_per_address))
         return self._queues[place]
 
-    def _limits(self, queue: _Queue) -> Sequence[_Limit]:
+    def _limits(self, queue: _AddressQueue) -> Sequence[_Limit]:
         """Returns the limits that hold for the next request to an address, the narrowest first."""
         if queue.place in self._apart:
             return (queue.limit,)
@@ -232,7 +232,7 @@ class ConnectionLimit:
             return queue.limit, queue.host.usual, self._total
         return queue.limit, queue.host.usual, self._usual, self._total
 
-    def _admit(self, request: _Request) -> None:
+    def _admit(self, request: _QueuedRequest) -> None:
         """Grants the connection, or lets the request wait for the first limit that has no room."""
         queue = request.queue
         limits = self._limits(queue)
@@ -270,7 +270,7 @@ class ConnectionLimit:
             if request.waits_for is limit:
                 self._admit(request)
 
-    def _move_to_spare(self, request: _Request, address_responses: int, host_responses: int) -> None:
+    def _move_to_spare(self, request: _QueuedRequest, address_responses: int, host_responses: int) -> None:
         """Moves a request to a spare connection. The numbers are the responses that had arrived when it left."""
         queue = request.queue
         host = queue.host
@@ -289,7 +289,7 @@ class ConnectionLimit:
         request.holds = queue.limit, self._total
         self._release(usual_limits)
 
-    def _note_response(self, answered: _Request) -> None:
+    def _note_response(self, answered: _QueuedRequest) -> None:
         queue = answered.queue
         host = queue.host
         if self._spare and queue.place not in self._apart:
@@ -306,7 +306,7 @@ class ConnectionLimit:
                 if request.waits_for in (host.to_silent, self._to_silent):
                     self._admit(request)
 
-    def _end_request(self, request: _Request, parties: bytes, sender: bytes) -> None:
+    def _end_request(self, request: _QueuedRequest, parties: bytes, sender: bytes) -> None:
         queue = request.queue
         request.waits_for = None
         if request.timer is not None:

@@ -38,7 +38,7 @@ class Answer:
     body: bytes
 
 
-class _Request(aiohttp.ClientRequest):
+class _HttpRequest(aiohttp.ClientRequest):
     def update_auto_headers(self, skip_auto_headers: object) -> None:
         """Adds no Accept, Accept-Encoding or User-Agent. aiohttp's own option for that copies each header twice."""
 
@@ -111,7 +111,7 @@ def open_session(
         cookie_jar=aiohttp.DummyCookieJar(),
         auto_decompress=False,
         trust_env=False,  # no proxies, no passwords from ~/.netrc
-        request_class=_Request,
+        request_class=_HttpRequest,
         timeout=aiohttp.ClientTimeout(),
         max_line_size=MAX_FIELD_BYTES,
         max_field_size=MAX_FIELD_BYTES,

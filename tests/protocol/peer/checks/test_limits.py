@@ -22,7 +22,7 @@ from p2p_labeldp.cli.options.flattening import parameters_of
 from p2p_labeldp.cli.options.policy import Limits
 from p2p_labeldp.cli.usage.join import JoinOptions
 from p2p_labeldp.cli.usage.peer import PeerOptions
-from p2p_labeldp.config.directions import DIRECTIONS, Direction
+from p2p_labeldp.config.directions import DIRECTIONS, ProtectionDirection
 from p2p_labeldp.deployment.shard import ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
@@ -31,7 +31,7 @@ from p2p_labeldp.network.options import policy_of
 from p2p_labeldp.optional.sites import codes
 from p2p_labeldp.optional.sites.endings import Ending
 from p2p_labeldp.protocol.peer.checks import policy
-from p2p_labeldp.protocol.peer.checks.limit_declaration import Limit, NotNeeded, Refused
+from p2p_labeldp.protocol.peer.checks.limit_declaration import LimitDeclaration, NotNeeded, RoundRefused
 from p2p_labeldp.protocol.peer.checks.limits import LIMITS, OF_OPTIONS, OF_STUDIES
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.phase import PeerState
@@ -55,7 +55,7 @@ def assert_as_declared(limit, kind, takes_part):
     for values in case:
         if isinstance(treatment, NotNeeded):
             expected = True
-        elif isinstance(treatment, Refused):
+        elif isinstance(treatment, RoundRefused):
             expected = values.get(limit.name, limit.default) == limit.default
         else:
             expected = values is case.lenient
@@ -98,7 +98,7 @@ def test_private_updates_treat_a_limit_as_declared(limit):
             return not limited_peers.in_private_updates(values).machine.over
         except ConfigurationError as error:
             refused_option = error.field
-        assert isinstance(limit.updates, Refused)
+        assert isinstance(limit.updates, RoundRefused)
         assert not limit.option or refused_option in as_options(values)
         return False
 
@@ -128,14 +128,14 @@ def test_a_study_treats_a_limit_as_declared(limit, monkeypatch):
 
 def test_a_site_can_set_exactly_the_limits_that_a_study_checks():
     arguments = {parameter.name for parameter in parameters_of(JoinOptions)}
-    checked = {limit.name for limit in LIMITS if not isinstance(limit.studies, Refused | NotNeeded)}
+    checked = {limit.name for limit in LIMITS if not isinstance(limit.studies, RoundRefused | NotNeeded)}
     assert {limit.name for limit in LIMITS if limit.argument in arguments} == checked
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_limit_cannot_be_declared_without_a_kind_of_round(kind):
     with pytest.raises(TypeError, match=kind):
-        Limit(**{other: Refused() for other in KINDS if other != kind})
+        LimitDeclaration(**{other: RoundRefused() for other in KINDS if other != kind})
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_a_limit_cannot_be_declared_without_a_kind_of_round(kind):
     ],
 )
 def test_a_peer_refuses_a_round_of_labels_that_cannot_check_a_limit_that_is_set(monkeypatch, kind, offer, words):
-    monkeypatch.setattr(policy, "in_order", lambda *_: [replace(BY_NAME["delta"], **{kind: Refused()})])
+    monkeypatch.setattr(policy, "in_order", lambda *_: [replace(BY_NAME["delta"], **{kind: RoundRefused()})])
     assert offer({"delta": 1.0}).rejections == [f"policy: --max-delta is set, but it cannot be checked in {words}"]
     assert has_accepted_its_roster(offer({}))
 
@@ -220,6 +220,6 @@ def test_a_key_of_the_section_policy_agrees_with_its_limit(key):
     limit = BY_NAME[key.name]
     assert key.default == limit.default, f"give policy.{key.name} in config/sections.py the default of its limit"
     if limit.strictest is not None:
-        direction = Direction.SMALLER if limit.strictest is min else Direction.LARGER
+        direction = ProtectionDirection.SMALLER if limit.strictest is min else ProtectionDirection.LARGER
         remedy = f"give policy.{key.name} the entry {direction} in config/directions.py"
         assert DIRECTIONS.get(f"policy.{key.name}") is direction, remedy

@@ -43,7 +43,7 @@ class HostWatcher(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class PeerContext:
+class PeerProcessContext:
     """What the peers of one process share. ``run_peers`` explains most of the fields."""
 
     client: HttpClient
