@@ -35,7 +35,7 @@ from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.reports.terminal import answers, layout
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import mechanism_guarantees
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import Wording
 from p2p_labeldp.user_io.tabular import Tabular
@@ -270,7 +270,7 @@ def audit(
             raise ConfigurationError(f"{mechanism} takes no engine, peers or flip probability", field="mechanism")
         classes = None if code is None else getattr(code.found, "num_classes", None)
         settings = config.Mechanism(target_epsilon=1.0 if epsilon is None else float(epsilon))
-        created = central_mechanisms.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
+        created = mechanism_guarantees.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
         return _result(cluster.of_stated(created, honest=honest) | {"claim": kind.claim})
     if epsilon is not None:
         instead = Wording("give --flip", python="give flip=") + " instead, which `plan` finds for an epsilon"

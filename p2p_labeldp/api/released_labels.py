@@ -48,7 +48,7 @@ from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING, Kind
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.own_code import own_mechanism
-from p2p_labeldp.results import central_mechanisms, epsilon_scale
+from p2p_labeldp.results import epsilon_scale, mechanism_guarantees
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.unknown_arguments import explains_fields
@@ -327,10 +327,10 @@ def release_labels(
         released = population.play(labels, cluster, flips, seed=seed, num_classes=len(values)).reports.astype(np.int64)
     else:
         settings = config.Mechanism(target_epsilon=float(epsilon), tolerated_loss=float(tolerated_loss))
-        chosen = central_mechanisms.created(kind, settings, num_classes=len(values), peers=labels.size)
+        chosen = mechanism_guarantees.created(kind, settings, num_classes=len(values), peers=labels.size)
         features = _features(X, labels.size) if kind.create is None else np.empty((labels.size, 0))
-        views = central_mechanisms.guarantees(kind, chosen, sizes)[1]
-        release = central_mechanisms.ledger_entry(kind, chosen, views, features=features.shape[1])
+        views = mechanism_guarantees.guarantees(kind, chosen, sizes)[1]
+        release = mechanism_guarantees.ledger_entry(kind, chosen, views, features=features.shape[1])
         if release is None:
             raise ConfigurationError(
                 f"{kind.key!r} given; it must be one of {', '.join(MECHANISMS)}", field="mechanism"

@@ -36,7 +36,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import mechanism_guarantees
 from p2p_labeldp.user_io.remedies import for_python
 
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
@@ -244,7 +244,7 @@ def _remark_on_clusters(run: experiment.Run, *, count_is_given: bool) -> str:
 
 def _engine_for(resolved: Resolved, kind: Kind, engine: Engine) -> Engine:
     chosen = cast("Engine", engine_for(resolved, engine))
-    if chosen != engine and kind.key not in central_mechanisms.RUN_BY_PEERS:  # no engine could run this
+    if chosen != engine and kind.key not in mechanism_guarantees.RUN_BY_PEERS:  # no engine could run this
         raise ConfigurationError(
             f"{kind.key!r} given with a bad network, but it sends no messages; leave one of them out", field="mechanism"
         )
@@ -256,7 +256,7 @@ def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant |
     accountant = Accountant()
     feature_count = run.noisy.features.shape[1]
     if run.mechanism is not None and run.result.views:
-        entry = central_mechanisms.ledger_entry(kind, run.mechanism, run.result.views, features=feature_count)
+        entry = mechanism_guarantees.ledger_entry(kind, run.mechanism, run.result.views, features=feature_count)
         if entry is None:
             return None  # an empty account would state an epsilon of 0
         accountant.record(entry, seeded=seeded)

@@ -24,7 +24,7 @@ from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.protocol import letters, manifest_size, roster
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import mechanism_guarantees
 from p2p_labeldp.user_io.remedies import Wording, with_options
 
 ENGINES = table.ENGINES
@@ -50,8 +50,8 @@ def check_supported(config: Config, engine: str) -> None:
     # A deployed learner prepares its round as a run of processes, and it does take an enrolment key.
     unused_keys.refuse(with_value(config, "policy.enrolment_key", None), Use("run", engine=engine))
     check_discovery(config, quorum=config.exchange.quorum != 0)
-    if has_peers and kind not in central_mechanisms.RUN_BY_PEERS:
-        keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))
+    if has_peers and kind not in mechanism_guarantees.RUN_BY_PEERS:
+        keys = " and ".join(map(repr, mechanism_guarantees.RUN_BY_PEERS))
         others = with_options("for other kinds add {}", "--engine population")
         raise ConfigurationError(f"{kind!r} given; peers run only {keys}; " + others, field="mechanism.kind")
     if kind != kinds.RESAMPLING and config.exchange.kind == PERMUTE:
@@ -138,8 +138,8 @@ def check_run_by_peers(config: Config) -> None:
     """Refuses to deploy a mechanism or an exchange that exists only as a simulation."""
     kind = config.mechanism.kind
     simulation = Wording("`p2p-labeldp run --engine population`", python="`simulate`")
-    if kind not in central_mechanisms.RUN_BY_PEERS:
-        keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))
+    if kind not in mechanism_guarantees.RUN_BY_PEERS:
+        keys = " and ".join(map(repr, mechanism_guarantees.RUN_BY_PEERS))
         advice: str = "choose one of them, or simulate this kind with " + simulation
         if kind == uniform_rr.KIND.key:
             advice = (

@@ -9,7 +9,7 @@ from p2p_labeldp.events import Counted
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import adversaries, central_mechanisms, masked_rounds, round_guarantees
+from p2p_labeldp.results import adversaries, masked_rounds, mechanism_guarantees, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
@@ -50,7 +50,7 @@ def guarantees_of(
         groups, views = masked_rounds.of_rosters(mechanism, {roster.cluster: roster.size for roster in rosters})
         clusters = masked_rounds.of_clusters(groups, counted)
     else:
-        clusters, views = central_mechanisms.guarantees(prepared.kind, mechanism, prepared.sizes.tolist())
+        clusters, views = mechanism_guarantees.guarantees(prepared.kind, mechanism, prepared.sizes.tolist())
     views = adversaries.with_epsilons_at_learner_delta(views)
     sums = [list(event.counts) for event in counted]
     rule = adversaries.stated_rule(clusters, config, open_to_all=open_to_all)

@@ -31,7 +31,7 @@ from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.results import round_guarantees
-from p2p_labeldp.results.central_mechanisms import AnyMechanism
+from p2p_labeldp.results.mechanism_guarantees import AnyMechanism
 from p2p_labeldp.results.result import ConditionsResult, NoisyReports, count_outcomes
 from p2p_labeldp.results.statement import Engine, StatementInputs
 

@@ -70,7 +70,7 @@ from p2p_labeldp.randomness import RoundRandomness, Secret
 from p2p_labeldp.reports import explanations, losses, privacy_answer
 from p2p_labeldp.reports.html import markup
 from p2p_labeldp.results.adversaries import LEARNER, NAMES
-from p2p_labeldp.results.central_mechanisms import of_labels
+from p2p_labeldp.results.mechanism_guarantees import of_labels
 from p2p_labeldp.results.result import Result, ViewResult
 from p2p_labeldp.results.rounding import digits_up
 from p2p_labeldp.results.statement.content import Statement, _canonical, _plain

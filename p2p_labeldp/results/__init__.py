@@ -3,7 +3,7 @@
 - ``result``: the result and its JSON form
 - ``json_text``: JSON in which an infinite epsilon is the text "inf"
 - ``round_guarantees``: guarantee of each cluster, and against each adversary
-- ``central_mechanisms``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
+- ``mechanism_guarantees``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
 - ``worst_cluster``: the largest epsilon of many rosters; ``peer_guarantee``: what holds for the label of one peer
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes

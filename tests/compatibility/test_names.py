@@ -246,6 +246,7 @@ def test_the_fate_of_a_process_is_logged_under_its_released_name():
         ("legacy.research.projunit", "optional.research.projunit", "ProjUnit"),
         ("updates.shared_result", "optional.updates.shared_result", "SharedResult"),
         ("api.federated_model", "api.optional.federated_model", "FederatedModel"),
+        ("results.central_mechanisms", "results.mechanism_guarantees", "of_views"),
         ("runtime.node", "optional.nodes.node", "Node"),
         ("randomness", "randomness.seeded", "Replay"),
         ("network.peers", "network.scout", "Scout"),

@@ -18,7 +18,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.config.sections import MechanismKind
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.results.central_mechanisms import RUN_BY_PEERS
+from p2p_labeldp.results.mechanism_guarantees import RUN_BY_PEERS
 
 ROUND = '[data]\ncsv = "table.csv"\nlabel = "diagnosis"\n[clusters]\ncount = 2\nminimum_size = 10\n'
 TABLE = ["--csv", "table.csv", "--label", "diagnosis"]

@@ -20,7 +20,7 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import fitting, sharing
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.results.central_mechanisms import RUN_BY_PEERS
+from p2p_labeldp.results.mechanism_guarantees import RUN_BY_PEERS
 from p2p_labeldp.runtime.processes import machine_limits
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 

@@ -29,7 +29,7 @@ from p2p_labeldp.learning.terms import Floats
 from p2p_labeldp.mechanisms import kinds, no_privacy, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
-from p2p_labeldp.results import central_mechanisms, risk_figures, round_guarantees
+from p2p_labeldp.results import mechanism_guarantees, risk_figures, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, NoisyReports
 from p2p_labeldp.user_io.remedies import plainly
 
@@ -126,7 +126,9 @@ def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[s
     remaining_kinds = [kind for kind in (*own, *kinds.table().values()) if kind.key not in scores]
     for kind in remaining_kinds:
         try:
-            mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
+            mechanism = mechanism_guarantees.created(
+                kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes)
+            )
             released = dataclasses.replace(trial, kind=kind, mechanism=mechanism)
             config_checks.check_method(trial.config, classes, mechanism)
             with convergence.watched() as in_round:  # masked feature sums fit a model there
@@ -137,7 +139,7 @@ def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[s
                 raise
             refusals[kind.key] = str(exc)
             continue
-        guarantees = central_mechanisms.guarantees(kind, mechanism, sizes)[0]
+        guarantees = mechanism_guarantees.guarantees(kind, mechanism, sizes)[0]
         score = _score(trial, partial(training.fit, released, noisy), guarantees)
         scores[kind.key] = score._replace(converged=score.converged and in_round.converged)
         alternatives[kind.key] = []

@@ -38,7 +38,7 @@ from p2p_labeldp.measuring.row import OF_MODELS, TOO_FEW_ROWS, Row
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.own_code import own_mechanism
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import mechanism_guarantees
 
 Playing = Callable[[int, int], None]
 """Called when a round of real peers begins, with its number and the number of rounds."""
@@ -149,8 +149,8 @@ def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]
         record = audit.of_stated(own_mechanism.load(settings.code))
         local = math.inf
     else:
-        mechanism = central_mechanisms.of_labels(settings.kind, settings.config.mechanism, 2)
-        local = central_mechanisms.of_clusters(mechanism, [audit.size])[0].local_epsilon
+        mechanism = mechanism_guarantees.of_labels(settings.kind, settings.config.mechanism, 2)
+        local = mechanism_guarantees.of_clusters(mechanism, [audit.size])[0].local_epsilon
         record = audit.of_stated(mechanism)
     return record | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
 

@@ -32,7 +32,7 @@ from p2p_labeldp.mechanisms import resampling
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.own_code.own_mechanism import Code
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import mechanism_guarantees
 
 POPULATION = "population"
 TRIALS = 1_000_000
@@ -111,7 +111,7 @@ class MeasureSettings:
         if (self.code or self.kind) and self.has_peers:
             raise ConfigurationError(f"{self.engine!r} given; this mechanism needs no engine", field="engine")
         if self.kind is not None:
-            mechanism = central_mechanisms.of_labels(self.kind, self.config.mechanism, classes)
+            mechanism = mechanism_guarantees.of_labels(self.kind, self.config.mechanism, classes)
             config_checks.check_method(self.config, classes, mechanism)
             object.__setattr__(self, "resamples", False)
         elif self.code is not None:

@@ -14,7 +14,7 @@ from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import central_mechanisms, masked_rounds, saved_model, turnout
+from p2p_labeldp.results import masked_rounds, mechanism_guarantees, saved_model, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result, infer_engine
@@ -74,7 +74,7 @@ def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
     yield _reports(statement, kept.facts)
     yield _outcomes(statement, kept.facts)
     yield _noisy(kept)
-    if statement.mechanism.kind == central_mechanisms.MASKED_COUNTS:
+    if statement.mechanism.kind == mechanism_guarantees.MASKED_COUNTS:
         yield _sums(statement, kept)
     yield _secrecy(statement, kept.facts)
 
@@ -254,7 +254,7 @@ def _sums(statement: Statement, kept: Kept) -> Check:
 
 def _secrecy(statement: Statement, summary: Happened) -> Check:
     name = "who asked whom"
-    if statement.mechanism.kind != central_mechanisms.RESAMPLING:
+    if statement.mechanism.kind != mechanism_guarantees.RESAMPLING:
         if summary.asks and not statement.has_groups:  # members of a group gossip, which counts as such an event
             return failed(name, "is in the events, but this mechanism has no label requests")
         return passed(name, "this mechanism has no label requests")

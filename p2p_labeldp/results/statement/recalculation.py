@@ -25,7 +25,7 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
+from p2p_labeldp.results import masked_rounds, mechanism_guarantees, round_guarantees
 from p2p_labeldp.results.adversaries import (
     LEARNER,
     NAMES,
@@ -58,7 +58,7 @@ def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[C
         yield failed("terms", str(exc))
         return
     yield passed("terms", _parameters(statement))
-    resampled = statement.mechanism.kind == central_mechanisms.RESAMPLING
+    resampled = statement.mechanism.kind == mechanism_guarantees.RESAMPLING
     if resampled:
         yield _deltas(statement)
         yield _holding_minima(statement, config)
@@ -151,11 +151,11 @@ def _calculate_guarantees(
     sizes = [cluster.size for cluster in statement.clusters]
     if statement.mechanism.kind != kinds.RESAMPLING:
         kind = kinds.named(statement.mechanism.kind)
-        mechanism = central_mechanisms.created(kind, config.mechanism, num_classes=classes, peers=sum(sizes))
+        mechanism = mechanism_guarantees.created(kind, config.mechanism, num_classes=classes, peers=sum(sizes))
         if statement.has_groups:
             assert isinstance(mechanism, MaskedCounts)
             return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
-        return central_mechanisms.guarantees(kind, mechanism, sizes)
+        return mechanism_guarantees.guarantees(kind, mechanism, sizes)
     rosters = [_roster(cluster, config) for cluster in statement.clusters]
     if classes > 2 and statement.versions.get("p2p_labeldp") != __version__:
         from p2p_labeldp.legacy import class_statements  # legacy: versions up to 0.5.0 had a looser bound

@@ -1,7 +1,8 @@
-"""Central mechanisms release labels, state their guarantees, and refuse impossible settings."""
+"""The mechanisms other than resampling release labels, state their guarantees, and refuse impossible settings."""
 
 import gzip
 import math
+from dataclasses import fields
 
 import numpy as np
 import pytest
@@ -13,8 +14,9 @@ from p2p_labeldp.accounting.planning import plan_roster
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended
 from p2p_labeldp.experiment import central_release, run
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results import mechanism_guarantees
 
 SMALL = {"data": {"name": "breast-cancer", "peers": 80}, "clusters": {"count": 6, "minimum_size": 8}}
 KINDS = ("masked_counts", "uniform_rr", "cluster_rr", "none")
@@ -56,6 +58,19 @@ def test_a_central_mechanism_releases_every_label_and_states_its_guarantee(kind)
     )
     assert not any(isinstance(event, Asked) for event in recorded)
     assert result.unverified is False
+
+
+@pytest.mark.parametrize("key", [*KINDS, "one_stage_rr", "two_stage_rr"])
+def test_without_a_kind_only_the_exact_class_has_its_proved_guarantee(key):
+    kind = kinds.named(key)
+    mechanism = mechanism_guarantees.of_labels(kind, small(key).mechanism, 2)
+    assert mechanism_guarantees.of_views(mechanism, [40]) == mechanism_guarantees.of_views(mechanism, [40], kind)
+
+    class Derived(type(mechanism)):
+        pass
+
+    derived = Derived(**{field.name: getattr(mechanism, field.name) for field in fields(mechanism) if field.init})
+    assert {view.method for view in mechanism_guarantees.of_views(derived, [40])} == {"claimed by Derived, not proved"}
 
 
 def test_the_mechanism_none_gives_the_non_private_model():
@@ -123,7 +138,7 @@ def test_absent_classes_do_not_change_the_classes(tiny, kind):
         assert played.targets.shape == (tiny_images.TRAIN, 10)
         assert played.targets.sum(axis=1) == pytest.approx(1)
     whole = np.arange(tiny_images.TRAIN) % 10
-    full = central_mechanisms.mechanism_of(images(kind), 10)
+    full = mechanism_guarantees.mechanism_of(images(kind), 10)
     assert full == prepared.mechanism  # depends only on the configuration and the number of classes
     assert central_release.play(full, whole, prepared.clusters, seed=0).labels.shape == played.labels.shape
     done = run(images(kind, "mechanism.target_epsilon=8"), engine="population", seed=0, data_directory=str(tiny))
