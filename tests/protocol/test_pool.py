@@ -35,7 +35,7 @@ INVALID_VOTES = {
 }
 
 
-def test_a_majority_is_the_smallest_number_of_decode_bitmap_which_any_two_sets_overlap():
+def test_a_majority_is_the_smallest_number_of_members_of_which_any_two_sets_overlap():
     for size in range(2, 100):
         majority = pool.majority(size)
         assert 2 * majority > size
