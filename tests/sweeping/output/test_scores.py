@@ -110,6 +110,14 @@ def test_a_pickle_does_not_bring_back_the_means_of_an_earlier_version():
     assert pickle.loads(pickle.dumps(done)).means[0]["accuracy"] is None
 
 
+def test_the_pickle_of_a_printed_sweep_names_no_internal_class():
+    done = sweep_of({LEAVING: [0]}, [GOOD])
+    text = repr(done)
+    pickled = pickle.dumps(done)
+    assert b"PointMeans" not in pickled
+    assert repr(pickle.loads(pickled)) == text
+
+
 @pytest.mark.parametrize("counts", [(12, 2), (30, 3), (2, 12), (5, 9), (1, 14), (4, 3, 3), (3, 2, 7)])
 def test_a_shortened_table_has_each_value_of_the_further_settings(counts):
     keys = ["data.peers", "clusters.size", "topology.degree"]
