@@ -14,7 +14,8 @@
 - ``sorted_view``: what a library sees of a result whose classes are not sorted
 - ``new_rows``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``cluster_account``: ``account``; ``audits``: ``audit``; ``accountant``: ``Accountant``
-- ``measure``, ``compare`` and ``sweep``: these functions, whose work is in ``p2p_labeldp.measuring`` and its siblings
+- ``measurement``, ``comparison`` and ``sweeps``: ``measure``, ``compare`` and ``sweep``, whose work is in
+  ``p2p_labeldp.measuring`` and its siblings
 - ``notebook``: a documented path that only exports names
 - ``learner_round`` and ``take_part``: a real learner and a real peer; ``public_table`` reads that learner's table,
   and ``peer_start`` sets up that peer, also for the command ``peer``

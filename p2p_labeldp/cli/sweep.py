@@ -3,7 +3,7 @@
 import time
 from pathlib import Path
 
-from p2p_labeldp.api.sweep import SavedSweep, run_and_save
+from p2p_labeldp.api.sweeps import SavedSweep, run_and_save
 from p2p_labeldp.cli.output import answers, progress, table_notes
 from p2p_labeldp.cli.usage.sweep import SweepOptions
 from p2p_labeldp.config.saved_sweeps import SAVED

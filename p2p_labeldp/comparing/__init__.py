@@ -7,7 +7,7 @@
 - ``result``, ``curves_result``: what the function returns for one epsilon and for several, which is the record with
   methods that show it
 
-The function is in ``api/compare.py``, and the command in ``cli/compare.py``.
+The function is in ``api/comparison.py``, and the command in ``cli/compare.py``.
 
 A comparison reads all true labels, and its accuracies are not private. Show it only to people who may see the labels.
 """

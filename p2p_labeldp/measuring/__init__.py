@@ -6,7 +6,7 @@
 - ``output/``: the printed tables, the figures and the files
 - ``result``: what the function returns, which is the record with methods that show it
 
-The function is in ``api/measure.py``, and the command in ``cli/measure.py``.
+The function is in ``api/measurement.py``, and the command in ``cli/measure.py``.
 """
 
 from p2p_labeldp.measuring.computing.all_sizes import check, finished, sweep

@@ -7,7 +7,7 @@
 - ``output/``: the printed table, the figure and the files
 - ``result``: what the function returns, which is the record with methods that show it
 
-The function is in ``api/sweep.py``, and the command in ``cli/sweep.py``.
+The function is in ``api/sweeps.py``, and the command in ``cli/sweep.py``.
 """
 
 from p2p_labeldp.sweeping.result import Sweep

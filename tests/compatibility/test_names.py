@@ -157,6 +157,8 @@ from p2p_labeldp.owndata import reading
 from p2p_labeldp.facts import *
 
 assert callable(new.sweep) and p2p_labeldp.studies.measuring is new
+for name in ("compare", "measure"):  # a module of that name in `api` would hide the function
+    assert getattr(p2p_labeldp, name) is getattr(p2p_labeldp.studies, name)
 assert p2p_labeldp.measuring.kept.Kept is new.SavedRows
 assert reading.__name__ == reading.__spec__.name == "p2p_labeldp.data.user_tables.files.csv_reader"
 assert Fact is Event
@@ -199,6 +201,12 @@ def test_the_released_table_of_moved_definitions_keeps_the_paths_that_were_its_k
     from p2p_labeldp._old_names import DEFINITIONS
 
     assert {"engines.virtual_network", "network.http.server", "protocol.address"} <= set(DEFINITIONS)
+
+
+def test_the_released_table_of_moved_modules_keeps_those_that_have_moved_back():
+    from p2p_labeldp._old_names import MODULES
+
+    assert {"comparing", "comparing.row", "measuring", "measuring.row"} <= set(MODULES)
 
 
 OLD_ATTRIBUTES = """
@@ -247,9 +255,9 @@ def test_the_fate_of_a_process_is_logged_under_its_released_name():
         ("updates.shared_result", "optional.updates.shared_result", "SharedResult"),
         ("api.federated_model", "api.optional.federated_model", "FederatedModel"),
         ("results.central_mechanisms", "results.mechanism_guarantees", "of_views"),
-        ("api.comparing.function", "api.compare", "compare"),
-        ("api.measuring.function", "api.measure", "measure"),
-        ("api.sweeping.function", "api.sweep", "sweep"),
+        ("api.comparing.function", "api.comparison", "compare"),
+        ("api.measuring.function", "api.measurement", "measure"),
+        ("api.sweeping.function", "api.sweeps", "sweep"),
         ("api.measuring.settings", "measuring.computing.settings", "MeasureSettings"),
         ("api.own_mechanism", "own_code.own_mechanism", "Code"),
         ("reports.size_bands", "measuring.output.bands", "Band"),
