@@ -46,6 +46,7 @@ class Finding:
         kind: What was found, such as ``gaps`` or ``several units``. It stays when the sentence is reworded.
         wordings: The words of ``text`` and ``saved`` for readers who have no options. They are filled in.
         can_be_kept: Whether the column is left out for its many values, and ``--keep`` may well give a better model.
+        stops_release: Whether it is a question only before a private release. Otherwise it is shown as a note.
     """
 
     text: str
@@ -58,6 +59,7 @@ class Finding:
     kind: str = ""
     wordings: Wordings = dataclasses.field(default_factory=dict, compare=False, repr=False)
     can_be_kept: bool = False
+    stops_release: bool = False
 
     def __post_init__(self) -> None:
         texts = {name: worded(getattr(self, name), self.wordings) for name in ("text", "saved")}
