@@ -22,6 +22,7 @@ LabelDPError
 PrivacyWarning               a warning: the data or the arguments reveal more than epsilon says
 """
 
+import copy
 import json
 import math
 import os
@@ -100,7 +101,14 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
         word = words.get(exc.field or "")
         if word is None:
             raise
-        raise ConfigurationError(exc.wording, field=word, code=exc.code) from exc
+        raise reworded(exc, exc.wording, field=word, code=exc.code) from exc
+
+
+def reworded(error: ConfigurationError, message: str, *, field: str | None, code: str = "") -> ConfigurationError:
+    """Returns an error in other words. One that is also a ``PrivacyError`` stays one."""
+    new = copy.copy(error) if isinstance(error, PrivacyError) else ConfigurationError(message)
+    ConfigurationError.__init__(new, message, field=field, code=code)
+    return new
 
 
 @contextmanager

@@ -18,7 +18,7 @@ from p2p_labeldp.config.fields import dotted, fields
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
-from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, warn_caller
+from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, reworded, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.unknown_arguments import ConfigKeyHints, KeysOfCall
@@ -144,7 +144,7 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
             return function(*args, **kwargs)
         except ConfigurationError as exc:
             key = (exc.field or "").removeprefix("--")
-            raise ConfigurationError(for_python(exc.wording), field=_as_called(key, kwargs) or None) from exc
+            raise reworded(exc, for_python(exc.wording), field=_as_called(key, kwargs) or None) from exc
         except TransportError as exc:
             exc.args = tuple(map(for_python, exc.args))
             raise

@@ -25,6 +25,8 @@ UNLABELLED_ROWS = "rows without a label"
 """Stands for these rows in ``--leave-out``."""
 SECOND_HEADER = "second header"
 """Stands in ``--keep`` for a first row that looks like a further line of the header."""
+REPEATED_PEOPLE = "several rows"
+"""Says in ``--keep`` that several rows of one person may be released. Keeping their code would publish it."""
 KINDS = ("number", "category")
 _FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
@@ -42,7 +44,8 @@ class Choices:
             the rows without a label before the columns are examined.
         keep: Columns that are features though they look like identifiers or have many missing values. ``*`` as above.
             ``HIDDEN_ROWS`` here or in ``leave_out`` says whether the hidden rows of a workbook take part.
-            ``SECOND_HEADER`` here says that the first row is a person.
+            ``SECOND_HEADER`` here says that the first row is a person. A whole name also answers a question about
+            what the column reveals, and ``REPEATED_PEOPLE`` the one about several rows of one person.
         read: Replacements for cell texts, and column types: ``COLUMN:TEXT=REPLACEMENT``, ``COLUMN:TEXT=`` for a missing
             value, ``COLUMN:number`` or ``COLUMN:category``.
         sheet: Sheet of a workbook, by name.
@@ -106,13 +109,23 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     """Returns the columns that match ``names``. ``*`` matches any characters, unless it is part of a column's name."""
     matches: set[str] = set()
     for name in names:
-        means_rows = name in (HIDDEN_ROWS, UNLABELLED_ROWS if key == "data.leave_out" else SECOND_HEADER)
+        of_option = (UNLABELLED_ROWS,) if key == "data.leave_out" else (SECOND_HEADER, REPEATED_PEOPLE)
+        means_rows = name in (HIDDEN_ROWS, *of_option)
         is_left_out_anyway = key == "data.leave_out" and name in rows.unreadable
         if (means_rows or is_left_out_anyway) and name not in rows.names:
             continue
         alike = _matching(name, rows) if "*" in name and not rows.find(name) else []
         matches.update(alike or [check_column(name, rows, key)])
     return matches
+
+
+def kept_by_name(choices: Choices, rows: Rows) -> frozenset[str]:
+    """Returns the columns that may be public whatever they reveal, and ``REPEATED_PEOPLE`` if that is kept.
+
+    A pattern does not count. It is usually written to use columns with many gaps, and says nothing of a leak in one.
+    """
+    columns = filter(None, map(rows.find, choices.keep))
+    return frozenset([*columns, *({REPEATED_PEOPLE} & set(choices.keep))])
 
 
 def _matching(pattern: str, rows: Rows) -> list[str]:

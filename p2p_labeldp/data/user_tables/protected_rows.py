@@ -110,7 +110,7 @@ def examined(
         if one.open or one.kind not in _ABOUT_LABELS
     ]
     if are_held_out:
-        repeats = about_several_rows(one.text for one in look.findings)
+        repeats = about_several_rows(one.saved or one.text for one in look.findings)
         findings += [Finding(text=repeated_people.for_sample(text), kind="disclosure") for text in repeats]
     findings += [Finding(text=f"left out {name!r}: it numbers the rows", kind="left out") for name in numbering]
     if look.table is None or look.table.reading is None:

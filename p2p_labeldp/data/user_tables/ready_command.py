@@ -9,7 +9,7 @@ from pathlib import Path
 
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.choices import Choices
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import EQUAL_ROWS, disclosures
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import EQUAL_ROWS, diagnostics, disclosures
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 from p2p_labeldp.errors import ConfigurationError
@@ -72,7 +72,8 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in unread))
     if last.table is not None:
         revealing = disclosures(last.table.features, last.table.names, last.table.labels)
-        for kind, texts in (("disclosure", revealing.warnings), ("ranges", revealing.notes)):
+        warnings = diagnostics(last.table.features, last.table.names, last.table.labels)
+        for kind, texts in (("disclosure", warnings), ("ranges", revealing.notes)):
             findings.update(dict.fromkeys(Finding(text=text, reads_labels=True, kind=kind) for text in texts))
     if last.questions:
         return replace(first, findings=tuple(findings)), None

@@ -24,11 +24,12 @@ from p2p_labeldp.data.user_tables.choices import (
     ColumnChoice,
     chosen_rows,
     column_choices,
+    kept_by_name,
 )
 from p2p_labeldp.data.user_tables.columns import feature_columns, label_column
 from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
 from p2p_labeldp.data.user_tables.files import table_files
 from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import (
@@ -69,6 +70,7 @@ class UserTable:
         columns: How each column was read, in the order of the file.
         findings: All notes, for the user's screen only: they can name lines and single labels.
         groups: Index of each row's public group, shape (n,), if the user has chosen the clusters.
+        kept: The columns that may be public whatever they reveal; see ``release_questions``.
     """
 
     features: npt.NDArray[np.float64]
@@ -80,6 +82,7 @@ class UserTable:
     columns: tuple[ColumnSummary, ...] = ()
     findings: tuple[Finding, ...] = ()
     groups: npt.NDArray[np.int64] | None = None
+    kept: frozenset[str] = frozenset()
 
     def __len__(self) -> int:
         return len(self.labels)
@@ -223,8 +226,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     features = _features(rows, taking_part, kept, label=label, choices=choices)
     findings = [*notes, *about_labels.findings, *features.findings]
     if features.columns:
-        warnings = disclosure_warnings.worded_warnings(taking_part, features, label=label)
-        findings += [Finding(text=text, kind="disclosure") for text in warnings]
+        findings += disclosure_warnings.in_table(taking_part, features, label=label, kept=kept_by_name(choices, rows))
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )
@@ -247,6 +249,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
         reading=reading.with_shares_of(features.columns),
         columns=result.columns,
         findings=result.findings,
+        kept=kept_by_name(choices, rows),
     )
     return replace(result, table=table, labelled=np.isin(np.arange(len(rows)), kept))
 
@@ -283,7 +286,7 @@ def from_arrays(
         labels: Label of each row, as numbers or texts.
         classes: The classes; read from ``labels`` if not given.
         label: Name that the labels had as a column of the data frame.
-        keep: Columns of the data frame that would otherwise be left out, as in ``Choices``.
+        keep: As in ``Choices``. The columns of an array are called x0, x1 and so on.
 
     Raises:
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
@@ -316,13 +319,16 @@ def from_arrays(
     has_label = indices >= 0
     labelled = np.ascontiguousarray(table[has_label])
     names = tuple(f"x{i}" for i in range(table.shape[1]))
+    kept = release_questions.kept_names(keep, names)
+    findings = [*findings, *disclosure_warnings.repeats_in_array(labelled, names, kept=kept)]
     return UserTable(
         features=labelled,
         labels=indices[has_label].astype(np.uint8),
         label_space=label_space,
         names=names,
-        notes=(*saved_notes(findings), *disclosure_warnings.about_repeats(labelled, names)),
+        notes=saved_notes(findings),
         findings=tuple(findings),
+        kept=kept,
     )
 
 

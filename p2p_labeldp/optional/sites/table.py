@@ -153,8 +153,8 @@ def _disclosure_lines(rows: Rows, study: Study, examples: list[Example]) -> list
     revealing = disclosure_warnings.disclosures(features, tuple(study.features), labels, remedy=_REMEDY)
     warnings = [
         *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent.source if name in rows.hidden_columns),
-        *disclosure_warnings.warnings(rows, sent, label=check_column(study.label, rows, FIELD), remedy=_REMEDY),
-        *revealing.warnings,
+        *(one.saved or one.text for one in disclosure_warnings.in_table(rows, sent, label=study.label)),
+        *disclosure_warnings.diagnostics(features, tuple(study.features), labels, remedy=_REMEDY),
     ]
     if len(labels) >= _MANY_ROWS and np.ptp(labels) == 0:
         warnings.append(

@@ -1,6 +1,7 @@
-"""Warns of what a table may reveal although its labels are protected.
+"""Finds what a table may reveal although its labels are protected.
 
-- ``disclosure_warnings``: all these warnings; ``revealing_columns`` finds columns that give some labels away, and
+- ``release_questions``: which findings stop a private release, for all commands and functions
+- ``disclosure_warnings``: all these findings; ``revealing_columns`` finds columns that give some labels away, and
   ``label_ranges`` those whose ranges give most labels
 - ``repeated_people``: the warning about several rows of one person; ``person_codes`` finds their codes by the values
 - ``equal_rows``: whether chance explains the rows that are equal

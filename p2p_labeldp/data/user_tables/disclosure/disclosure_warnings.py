@@ -1,19 +1,20 @@
-"""Warns about what a table may reveal.
+"""Finds what a table may reveal.
 
-``warnings`` looks at names and features only, so its lines can be published. ``disclosures`` reads the labels too. Its
+``in_table`` looks at names and features only, so its lines can be published. ``disclosures`` reads the labels too. Its
 lines are not private: they are for the screen of the user and are stored nowhere.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
 from p2p_labeldp.data.user_tables.columns.feature_columns import Features
 from p2p_labeldp.data.user_tables.columns.identifier_columns import PERSON_WORDS, words
@@ -27,9 +28,13 @@ from p2p_labeldp.data.user_tables.disclosure.revealing_columns import (
     revealing_checkboxes,
     values_and_places,
 )
+from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.user_io import remedies
 
+DISCLOSURE = "disclosure"
+"""Kind of the findings about a leak."""
+UNPROTECTED = "features are public, so these labels are not protected"
 EQUAL_ROWS = "the features of an earlier row"
 TELLS = 0.98
 """A feature gets a warning if it alone predicts the label for at least this share of the rows."""
@@ -43,35 +48,67 @@ _MIN_ROWS = 20  # with fewer rows, a feature often predicts the label by chance
 _MIN_CLASS = 5  # the same for the rows of one class
 _SHORT_NAME = 5  # letters
 _PREFIX = r"(is|has|had|was|no[nt]?|un|sub|pre|post|prev|old|new|true)"
-_MOST_LINES = 5  # columns that give some labels away and get a line of their own
 YES_OR_NO = re.compile(r"(?i)yes|no( [a-z ]+)?|true|false|ja|nein|oui|non|s[ií]|none|unknown|[ynjtf]|[012](\.0)?")
 
 
-def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> list[str]:
-    """Returns privacy warnings about a table, one line each. They use column names and features, never labels.
+def question_about(columns: Sequence[str], text: str, *, kept: Collection[str], python: str = "data.keep") -> Finding:
+    """Returns the question whether these columns may be public; a note if they are ``kept``.
 
-    ``remedy`` says what to do about a column, for a command that has no ``--leave-out``.
+    ``python`` is what a caller names them in: a key of the settings, or the argument ``keep``.
     """
-    return list(map(str, worded_warnings(rows, found, label=label, remedy=remedy)))
+    names = [name for name in columns if name not in kept]
+    if not names:
+        return Finding(text=text, column=columns[0], kind=DISCLOSURE)
+    leave_out, keep = (tuple(word for name in names for word in (option, name)) for option in ("--leave-out", "--keep"))
+    it, its = ("them", "their") if names[1:] else ("it", "its")
+    removal = f"remove {it} from X" if python == "keep" else f"name {it} in data.leave_out"
+    advice = remedies.remedy(
+        f"; add {quoted(leave_out)}, or {quoted(keep)} if {its} values may be public",
+        python=f"; {removal}, or give {_as_argument(python, names)} if {its} values may be public",
+    )
+    return Finding(
+        text=text + advice, saved=text, column=names[0], answer=leave_out, kind=DISCLOSURE, stops_release=True
+    )
 
 
-def worded_warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> list[str]:
-    """Like ``warnings``, with the words for each reader."""
-    lines = []
-    advice = f"; {remedy}" if remedy else remedies.remedy("; --leave-out removes it", python="; remove it from X")
-    kept = set(found.source)
+def _as_argument(python: str, names: list[str]) -> str:
+    return f"keep={names!r}" if python == "keep" else f"settings={ {python: names}!r}"
+
+
+def _about_repeated_people(texts: Mapping[str, str], kept: Collection[str], python: str) -> list[Finding]:
+    """``texts`` has a sentence for each column of codes. Leaving that column out would not remove any row."""
+    advice = remedies.remedy(
+        f", or accept that with {quoted(['--keep', REPEATED_PEOPLE])}",
+        python=f", or accept that with {_as_argument(python, [REPEATED_PEOPLE])}",
+    )
+    return [
+        Finding(text=text, kind=DISCLOSURE)
+        if name in kept or REPEATED_PEOPLE in kept
+        else Finding(text=text + advice, saved=text, kind=DISCLOSURE, stops_release=True)
+        for name, text in texts.items()
+    ]
+
+
+def about_personal(name: str) -> str:
+    return f"{name!r} may identify a person, and features are public"
+
+
+def in_table(rows: Rows, found: Features, *, label: str, kept: Collection[str] = ()) -> list[Finding]:
+    """Returns what a table may reveal, from its names and features, never its labels. See ``kept_by_name``."""
+    used = set(found.source)
     with_contacts = {column.name for column in found.summaries if any(map(is_contact, column.categories or ()))}
-    for name in rows.names:
-        if name == label or name not in kept:
-            continue
-        if name in with_contacts or (is_named_as_personal(name) and not _has_only_yes_and_no(rows.column(name))):
-            lines.append(f"{name!r} may identify a person, and features are public" + advice)
-    lines += named_like_the_label(kept, label, remedy=remedy)
+    findings = [
+        question_about([name], about_personal(name), kept=kept)
+        for name in rows.names
+        if name != label and name in used
+        if name in with_contacts or (is_named_as_personal(name) and not _has_only_yes_and_no(rows.column(name)))
+    ]
+    findings += [Finding(text=text, kind=DISCLOSURE) for text in named_like_the_label(used, label)]
     hashes = row_hashes(found.columns)
-    lines += repeated_people.in_table(rows, found, hashes, label=label)
+    findings += _about_repeated_people(repeated_people.in_table(rows, found, hashes, label=label), kept, "data.keep")
     if any(finding.open for finding in found.findings):  # an answer can add a column that tells the rows apart
-        return lines
-    return [*lines, *_equal_rows(found.columns, hashes)]
+        return findings
+    return [*findings, *_equal_rows(found.columns, hashes)]
 
 
 def _has_only_yes_and_no(cells: Cells) -> bool:
@@ -79,10 +116,18 @@ def _has_only_yes_and_no(cells: Cells) -> bool:
     return all(is_missing(text) or YES_OR_NO.fullmatch(text) for text in cells.texts)
 
 
-def about_repeats(features: npt.NDArray[np.float64], names: Sequence[str]) -> list[str]:
-    """Returns the warnings of an array, shape (n, d), that seems to have several rows of one person."""
+def repeats_in_array(
+    features: npt.NDArray[np.float64], names: Sequence[str], *, kept: Collection[str] = (), python: str = "data.keep"
+) -> list[Finding]:
+    """Returns the findings on an array, shape (n, d), that seems to have several rows of one person."""
     hashes = row_hashes(features.T)
-    return [*repeated_people.in_array(features, names, hashes), *_equal_rows(features.T, hashes)]
+    by_codes = _about_repeated_people(repeated_people.in_array(features, names, hashes), kept, python)
+    return [*by_codes, *_equal_rows(features.T, hashes)]
+
+
+def about_repeats(features: npt.NDArray[np.float64], names: Sequence[str]) -> list[str]:
+    """Returns the sentences of ``repeats_in_array``, without the advice on ``keep``."""
+    return [finding.saved or finding.text for finding in repeats_in_array(features, names)]
 
 
 def named_like_the_label(columns: Iterable[str], label: str, *, remedy: str = "") -> list[str]:
@@ -116,14 +161,13 @@ def row_hashes(columns: Iterable[npt.NDArray[np.float64]]) -> npt.NDArray[np.uin
     return total
 
 
-def _equal_rows(columns: Iterable[npt.NDArray[np.float64]], hashes: npt.NDArray[np.uint64]) -> list[str]:
+def _equal_rows(columns: Iterable[npt.NDArray[np.float64]], hashes: npt.NDArray[np.uint64]) -> list[Finding]:
     same = equal_rows.count_unexplained(columns, hashes)
-    if not same:
-        return []
-    return [
+    text = (
         f"{same} row{'s have' if same > 1 else ' has'} {EQUAL_ROWS}: if they are about the same"
         " person, keep one of them, because each row releases a label"
-    ]
+    )
+    return [Finding(text=text, kind=DISCLOSURE)] if same else []
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -131,20 +175,21 @@ class Disclosures:
     """Sentences about features that give labels away. They depend on the labels, so they are for the screen only.
 
     Args:
-        warnings: One for each column that gives all labels away, or some.
+        sentences: What each feature or column gives away, or several together, by their names.
         notes: At most one, for the strongest other column whose ranges give most labels. That is not a warning, because
             an honest measurement can do as well.
     """
 
-    warnings: list[str]
+    sentences: dict[tuple[str, ...], str]
     notes: list[str]
 
 
 def diagnostics(
     features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer], *, remedy: str = ""
 ) -> list[str]:
-    """Returns the warnings of ``disclosures``, which are for the local screen only."""
-    return disclosures(features, names, labels, remedy=remedy).warnings
+    """Returns a warning for each column that gives labels away. They are for the local screen only."""
+    advice = remedy or "leave it out unless they may be public"
+    return [f"{text}: {UNPROTECTED}; {advice}" for text in disclosures(features, names, labels).sentences.values()]
 
 
 def disclosures(
@@ -152,13 +197,14 @@ def disclosures(
 ) -> Disclosures:
     """Names features that give all labels away, or some. Reads labels, so its lines are for the local screen only.
 
-    ``features`` has shape (n, d), and ``labels`` has the class index of each row. ``remedy`` is as for ``warnings``.
+    ``features`` has shape (n, d), and ``labels`` has the class index of each row. ``remedy`` ends the note.
     """
     if len(labels) < _MIN_ROWS:
-        return Disclosures(warnings=[], notes=[])
-    step = -(-len(labels) // _MOST_ROWS)
-    features = np.asfortranarray(features[::step])  # all checks read whole columns
-    labels = labels[::step]
+        return Disclosures(sentences={}, notes=[])
+    if len(labels) > _MOST_ROWS:  # every second row would miss a class if the classes alternate
+        sample = np.sort(np.random.default_rng(0).choice(len(labels), _MOST_ROWS, replace=False))
+        features, labels = features[sample], labels[sample]
+    features = np.asfortranarray(features)  # all checks read whole columns
     commonest = np.bincount(labels).max() / len(labels)
     openings: dict[str, str] = {}  # the start of a sentence for each column
     partly: dict[str, str] = {}
@@ -181,18 +227,17 @@ def disclosures(
             openings = {name: text for name, text in openings.items() if column_of(name) != whole}
         (openings if is_all else partly)[whole] = f"{whole!r} alone reveals {revealed}"
     named = {column_of(name) for name in openings}
+    together: dict[str, tuple[str, ...]] = {}
     for checkboxes, revealed in revealing_checkboxes(features, names, labels):
         if not named.intersection(checkboxes):
             partly = {name: text for name, text in partly.items() if name not in checkboxes}
+            together[", ".join(checkboxes)] = tuple(checkboxes)
             openings[", ".join(checkboxes)] = f"{', '.join(map(repr, checkboxes))} together reveal {revealed}"
-    further = [name for name in partly if name not in named]
-    starts = [*openings.values(), *(partly[name] for name in further[:_MOST_LINES])]
-    if further[_MOST_LINES:]:
-        starts.append(f"each of {', '.join(map(repr, further[_MOST_LINES:]))} also reveals some labels")
-    advice = remedy or "leave it out unless they may be public"
+    sentences = {together.get(name, (name,)): text for name, text in openings.items()}
+    sentences |= {(name,): text for name, text in partly.items() if name not in named}
     others = [ranges for name, ranges in by_ranges.items() if name not in openings and column_of(name) not in partly]
     return Disclosures(
-        warnings=[f"{start}: features are public, so these labels are not protected; {advice}" for start in starts],
+        sentences=sentences,
         notes=_note_on_strongest(others, len(labels), remedy=remedy or "leave it out"),
     )
 

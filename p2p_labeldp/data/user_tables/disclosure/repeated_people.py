@@ -29,11 +29,11 @@ _GROUP = re.compile(r"site|cent(er|re)|ward|hospital|clinic|doctor|physician|pro
 _Hashes = npt.NDArray[np.uint64]
 
 
-def in_table(rows: Rows, found: Features, row_hashes: _Hashes, *, label: str) -> list[str]:
+def in_table(rows: Rows, found: Features, row_hashes: _Hashes, *, label: str) -> dict[str, str]:
     """Returns a warning for each column that is named like a person's id and repeats, or else for one that acts so."""
     columns = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
     most_rows = {name: _rows_of_named_id(name, cells) for name, cells in columns.items()}
-    if named := [_warning(name, most) for name, most in most_rows.items() if most > 1]:
+    if named := {name: _warning(name, most) for name, most in most_rows.items() if most > 1}:
         return named
 
     features: defaultdict[str, list[Floats]] = defaultdict(list)
@@ -46,15 +46,17 @@ def in_table(rows: Rows, found: Features, row_hashes: _Hashes, *, label: str) ->
     return _by_values(public, {name: cells for name, cells in columns.items() if name not in shown}, row_hashes)
 
 
-def in_array(features: Floats, names: Sequence[str], row_hashes: _Hashes) -> list[str]:
+def in_array(features: Floats, names: Sequence[str], row_hashes: _Hashes) -> dict[str, str]:
     """Returns a warning if a column of ``features``, shape (n, d), holds the codes of people with several rows."""
     public = {name: PublicColumn([column]) for name, column in zip(names, features.T, strict=True)}
     return _by_values(public, {}, row_hashes)
 
 
-def _by_values(public: Mapping[str, PublicColumn], left_out: Mapping[str, Cells], row_hashes: _Hashes) -> list[str]:
+def _by_values(
+    public: Mapping[str, PublicColumn], left_out: Mapping[str, Cells], row_hashes: _Hashes
+) -> dict[str, str]:
     found = person_codes.find(public, left_out, row_hashes)
-    return [] if found is None else [_warning(*found)]
+    return {} if found is None else {found.name: _warning(*found)}
 
 
 def _warning(name: str, most_rows: int, traits: Iterable[str] = ()) -> str:

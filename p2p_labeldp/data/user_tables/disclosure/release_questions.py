@@ -1,0 +1,150 @@
+"""The one place that decides whether the rows of a table or an array may be released.
+
+The guarantee protects one row's label, and takes the features to be public. So it is void if a feature gives the label
+away, weaker for a person with several rows, and of no help against a published telephone number. Only the owner of the
+data can know whether such a finding is what it seems, so it is a question that stops a private release. The answer is
+to leave the column out, or to ``keep`` it.
+
+A revealing column is not left out unasked, because its absence would then depend on the labels. For the same reason,
+the questions that read labels are never saved.
+"""
+
+from __future__ import annotations
+
+import copyreg
+import fnmatch
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
+from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
+from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, question_about
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_named_as_personal
+from p2p_labeldp.data.user_tables.disclosure.revealing_columns import column_of
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable
+from p2p_labeldp.errors import PrivacyError
+
+if TYPE_CHECKING:
+    from p2p_labeldp.data.user_tables.table import UserTable
+
+_MOST_QUESTIONS = 5  # about revealing columns; the further ones share a question
+_SHOWS_ORDER = "features are public, so it shows an order of the rows, and the labels if the rows were sorted by them"
+
+
+class RevealingTable(UnsettledTable, PrivacyError):
+    """A release was refused, because one of its open questions is about a leak."""
+
+    def __reduce__(self) -> tuple[Any, ...]:  # a worker of joblib sends the error to its parent
+        return copyreg.__newobj__, (type(self), *self.args), vars(self)  # type: ignore[attr-defined]
+
+
+def refuse(findings: Iterable[Finding], *, field: str | None = None) -> None:
+    """Raises the findings that stop a release, if there are any. ``field`` replaces the one that they name.
+
+    Raises:
+        RevealingTable: One of them has the kind ``DISCLOSURE``. It is a ``PrivacyError`` too.
+        UnsettledTable: They would only spoil the result.
+    """
+    questions = [replace(one, open=True, field=field or one.field) for one in findings if one.stops_release]
+    if questions:
+        raise (RevealingTable if any(one.kind == DISCLOSURE for one in questions) else UnsettledTable)(questions)
+
+
+def check_table(table: UserTable | None) -> None:
+    """Refuses the private release of a user's table that has an open question. Built-in data (None) have none."""
+    if table is not None:
+        refuse(of_table(table))
+
+
+def of_table(table: UserTable) -> list[Finding]:
+    """Returns all findings on a table: those of its reader, and what its features reveal about its labels."""
+    sources = {name: name for name in table.names}
+    if table.reading is not None:
+        sources = {feature: column.name for column in table.reading.columns for feature in column.features}
+    numbering = [
+        question_about([name], f"{name!r} seems to number the rows: {_SHOWS_ORDER}", kept=table.kept)
+        for name, column in zip(table.names, table.features.T, strict=True)
+        if name not in table.kept and _numbers_the_rows(column)
+    ]
+    return [*table.findings, *numbering, *_revealing(table.features, table.names, table.labels, sources, table.kept)]
+
+
+def of_arrays(
+    features: npt.NDArray[np.float64],
+    names: Sequence[str],
+    labels: npt.NDArray[np.integer],
+    *,
+    keep: Collection[str] = (),
+    repeats: bool = True,
+) -> list[Finding]:
+    """Returns the findings on rows that are released as they are, by a function with the argument ``keep``.
+
+    Args:
+        features: The public features, shape (n, d). Texts are given as codes.
+        names: Name of each column.
+        labels: Class index of each row, shape (n,).
+        keep: Columns that may be public whatever they reveal, and ``REPEATED_PEOPLE``. ``*`` matches any characters.
+        repeats: Whether to look for several rows of one person. Equal rows give a finding that stops nothing.
+    """
+    kept = kept_names(keep, names)
+    findings = [
+        question_about([name], f"{name!r} is the index of a data frame: {_SHOWS_ORDER}", kept=kept, python="keep")
+        for name in named_as_index(names)
+    ]
+    findings += [
+        question_about([name], disclosure_warnings.about_personal(name), kept=kept, python="keep")
+        for name, column in zip(names, features.T, strict=True)
+        if is_named_as_personal(name) and len(np.unique(column)) > 2
+    ]
+    if repeats:
+        findings += disclosure_warnings.repeats_in_array(features, names, kept=kept, python="keep")
+    return [*findings, *_revealing(features, names, labels, {name: name for name in names}, kept, python="keep")]
+
+
+def kept_names(keep: Collection[str], names: Sequence[str]) -> frozenset[str]:
+    """Returns what ``keep`` names of an array. Here a pattern can have no other purpose than to answer questions."""
+    patterns = [entry.replace("[", "[[]").replace("?", "[?]") for entry in keep if entry not in names]
+    matches = (name for name in names if name in keep or any(fnmatch.fnmatchcase(name, one) for one in patterns))
+    return frozenset([*matches, *({REPEATED_PEOPLE} & set(keep))])
+
+
+def _numbers_the_rows(column: npt.NDArray[np.float64]) -> bool:
+    """Rows that were removed, or have no label, leave gaps in a running number."""
+    rows = len(column)
+    can_be = rows - 1 <= np.ptp(column) < 2 * rows
+    return bool(can_be and (is_identifier("", column, rows=rows) or may_be_identifier(column)))
+
+
+def _revealing(
+    features: npt.NDArray[np.float64],
+    names: Sequence[str],
+    labels: npt.NDArray[np.integer],
+    sources: Mapping[str, str],
+    kept: Collection[str],
+    *,
+    python: str = "data.keep",
+) -> list[Finding]:
+    """Returns the findings that read labels. ``sources`` has the column of each feature, which is what a user names."""
+    revealed = disclosure_warnings.disclosures(features, tuple(names), labels)
+    sentences: dict[tuple[str, ...], str] = {}
+    for parts, sentence in revealed.sentences.items():
+        # A part is a feature, or what stands before the equals sign of several features.
+        groups = ([part] if part in sources else [name for name in names if column_of(name) == part] for part in parts)
+        sentences.setdefault(tuple(dict.fromkeys(sources[name] for group in groups for name in group)), sentence)
+
+    findings = []
+    for are_kept in (False, True):
+        listed = [(columns, text) for columns, text in sentences.items() if set(columns).issubset(kept) == are_kept]
+        if len(listed) > _MOST_QUESTIONS + 1:
+            further = tuple(name for columns, _ in listed[_MOST_QUESTIONS:] for name in columns)
+            listed[_MOST_QUESTIONS:] = [(further, f"each of {', '.join(map(repr, further))} also reveals labels")]
+        for columns, text in listed:
+            question = question_about(columns, f"{text}: {disclosure_warnings.UNPROTECTED}", kept=kept, python=python)
+            findings.append(replace(question, reads_labels=True))
+    return [*findings, *(Finding(text=text, reads_labels=True, kind="ranges") for text in revealed.notes)]
