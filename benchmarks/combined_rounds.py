@@ -164,7 +164,7 @@ def scores(table: pd.DataFrame, labels: np.ndarray, rounds: int, deal: str, seed
     features, new = table.to_numpy(float), new.to_numpy(float)
     parts = dealt(table["age"].to_numpy(), rounds, deal)
     real = {"epsilon": 1.0, "adversary": "malicious", "tolerated_loss": TOLERATED_LOSS, "classes": [0, 1]}
-    run = partial(simulate, test_size=0, method="risk", labels="as given", **real)
+    run = partial(simulate, test_size=0, method="risk", **real)
     runs, groups = [], np.zeros(len(labels), dtype=int)
     for number, part in enumerate(parts):
         runs.append(run(features[part], labels[part], cluster_size=30, seed=seed * rounds + number))

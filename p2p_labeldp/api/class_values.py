@@ -15,7 +15,7 @@ from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_FOR_PANDAS
 from p2p_labeldp.data.user_tables.columns.label_column import UNLABELLED
 from p2p_labeldp.data.user_tables.columns.spellings import folded
-from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import counted
 
 _NO_LABEL = -1
@@ -77,7 +77,7 @@ def accuracy(
     """Returns the fraction of rows with a label in which ``y`` has the ``predicted`` class, an index into ``names``.
 
     Raises:
-        ConfigurationError: The lengths differ, or no label is one of the classes.
+        ConfigurationError: The lengths differ, a label is none of the classes, or no row has a label.
     """
     labels = Cells.of(map(cell_text, np.asarray(y, dtype=object).ravel().tolist()))
     weights = np.ones(len(predicted)) if sample_weight is None else np.asarray(sample_weight, dtype=np.float64).ravel()
@@ -102,26 +102,24 @@ def _class_indices(texts: Sequence[str], names: Sequence[str]) -> npt.NDArray[np
 
 
 def _check_labels(labels: Cells, true: npt.NDArray[np.int64], names: Sequence[str]) -> None:
-    """Refuses labels of which none is a class, and warns of those that are missing or are no class."""
+    """Refuses labels that are no class, and missing ones that are probably a class, because the score would be off."""
     classes = reprlib.repr(list(names))
-    unknown = reprlib.repr([labels.texts[code] for code in np.unique(labels.codes[true == _NO_CLASS])])
-    missing_count = int((true == _NO_LABEL).sum())
-    unknown_count = int((true == _NO_CLASS).sum())
+    is_missing = true == _NO_LABEL
     lost = sorted(MISSING_FOR_PANDAS.intersection(names).difference(labels.texts))
-    remedy = f"; pandas reads the class {lost[0]!r} as missing, unless it gets keep_default_na=False" if lost else ""
-    if missing_count == len(true):
-        raise ConfigurationError(f"no row has a label; give labels among {classes}{remedy}", field="y")
-    if missing_count + unknown_count == len(true):
-        raise ConfigurationError(f"{unknown} given; the labels must be among the classes {classes}", field="y")
-    warnings = []
-    if missing_count:
-        warnings.append(f"the score leaves out {counted(missing_count, 'row')} without a label{remedy}")
-    if unknown_count:
-        warnings.append(
-            f"the score counts {counted(unknown_count, 'row')} as wrong, because {unknown} is not among the classes"
-            f" {classes}; correct or remove such labels"
+    if lost and is_missing.any():
+        raise ConfigurationError(
+            f"no label in {counted(int(is_missing.sum()), 'row')}, but pandas reads the class {lost[0]!r} as missing;"
+            " give it keep_default_na=False, or leave these rows out",
+            field="y",
         )
-    warn_caller(warnings, UserWarning)
+    if is_missing.all():
+        raise ConfigurationError(f"no row has a label; give labels among {classes}", field="y")
+    if unknown := [labels.texts[code] for code in np.unique(labels.codes[true == _NO_CLASS])]:
+        raise ConfigurationError(
+            f"{reprlib.repr(unknown)} given; the labels must be among the classes {classes}; correct them, or count"
+            " them as errors with sklearn.metrics.accuracy_score",
+            field="y",
+        )
 
 
 def _normalised(value: object) -> str:

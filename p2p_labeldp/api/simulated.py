@@ -9,9 +9,9 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.api import array_warnings, class_values
+from p2p_labeldp.api import class_values
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.fitted_classifier import ResultWithModel, is_sorted
+from p2p_labeldp.api.fitted_classifier import ResultWithModel, sorting_order
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.data import column_roles
 from p2p_labeldp.data.labels import LabelSpace
@@ -30,39 +30,32 @@ from p2p_labeldp.user_io.tabular import Tabular
 if TYPE_CHECKING:
     from p2p_labeldp.api.saved_classifier import SavedClassifier
 
-_TEXT_WARNING = (
-    "predict returns the classes as texts, such as {!r}, which never equal the values of y; call simulate with"
-    " labels='as given' to get the type of y, or with labels='text' to keep texts without this warning"
-)
-
 
 @fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class Simulated(Tabular, ResultWithModel):
     """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
 
-    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
-    each cluster.
+    ``frame()`` has a row for each cluster.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
         noisy: The reports that the learner received. Other models can be trained on them at no privacy cost.
         model: A scikit-learn model trained on the reports; None if there were none. It takes encoded rows like
             ``noisy.features``, so give a frame to ``predict`` instead.
-        label_space: The classes.
-        values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
+        label_space: The classes in the order of the round, which ``noisy`` and ``sums`` have too.
+        values: What ``predict`` returns for each of these classes, shape (K,). Default: their names.
         reading: How the columns were read if ``X`` was a frame. Later rows are read in the same way.
         accountant: Privacy cost of the round; None if the true labels were released.
-        _warns_of_texts: Whether ``predict`` warns that its texts cannot equal the values of ``y``.
         _values_of_y: The classes with the type of ``y``. Default: ``values``.
-        _asks_for_texts: Whether the caller has chosen texts in place of that type.
         _remark: Why the clusters are much larger than the caller asked for, if they are.
+        _sorts_classes: Whether ``classes_`` is sorted. A result that an earlier version has pickled keeps its order.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import simulate
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> done = simulate(X, y, labels="as given")
+        >>> done = simulate(X, y)
         >>> done.predict(X[:3]).shape, done.predict_proba(X[:3]).shape
         ((3,), (3, 2))
         >>> done.epsilon < done.local_epsilon
@@ -76,10 +69,11 @@ class Simulated(Tabular, ResultWithModel):
     values: npt.NDArray[Any] | None = None
     reading: TableReading | None = None
     accountant: Accountant | None = None
-    _warns_of_texts: bool = False
+    _warns_of_texts: bool = False  # migration: unused, but a pickle has the values by their position
     _values_of_y: npt.NDArray[Any] | None = None
-    _asks_for_texts: bool = False
+    _asks_for_texts: bool = False  # migration: the same
     _remark: str = ""
+    _sorts_classes: bool = False
 
     @property
     def epsilon(self) -> float:
@@ -106,8 +100,8 @@ class Simulated(Tabular, ResultWithModel):
 
     @property
     def classes_(self) -> npt.NDArray[Any]:
-        """The classes in their order, as ``predict`` returns them."""
-        return np.array(self.label_space.classes) if self.values is None else self.values
+        """The classes as ``predict`` returns them, sorted as in scikit-learn."""
+        return self._class_values()[self._column_order()]
 
     @property
     def sums(self) -> npt.NDArray[np.int64] | None:
@@ -128,10 +122,7 @@ class Simulated(Tabular, ResultWithModel):
         Raises:
             ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
         """
-        predictions: npt.NDArray[Any] = self.classes_[self._predict_indices(X)]
-        if self._warns_of_texts:
-            array_warnings.warn([_TEXT_WARNING.format(self.label_space.classes[-1])], UserWarning)
-        return predictions
+        return np.asarray(self._class_values()[self._predict_indices(X)])
 
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
@@ -141,10 +132,8 @@ class Simulated(Tabular, ResultWithModel):
         says which method was used.
 
         Raises:
-            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities. It is also raised if an
-                installed package calls this method and the classes are not sorted; give it ``as_classifier()``.
+            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities.
         """
-        self._refuse_scores_to_a_library()
         model = self._require_model()
         if not hasattr(model, "predict_proba"):
             raise ConfigurationError(
@@ -157,24 +146,23 @@ class Simulated(Tabular, ResultWithModel):
             scores[:] = model_scores
         else:
             scores[:, model.classes_.astype(np.int64)] = model_scores
-        return scores
+        return scores[:, self._column_order()]
 
     def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
         """Fraction of rows that are predicted correctly.
 
-        Numbers are compared by value: 1, 1.0 and "1" are one class. Rows without a label are left out, and a label that
-        is no class counts as an error, both with a warning.
+        Numbers are compared by value: 1, 1.0 and "1" are one class. Rows without a label are left out.
 
         Raises:
-            ConfigurationError: No label is one of the classes.
+            ConfigurationError: A label is none of the classes, or no row has a label.
         """
         return class_values.accuracy(self.label_space.classes, self._predict_indices(X), y, sample_weight)
 
     def as_classifier(self) -> SavedClassifier:
         """Returns the model as a plain scikit-learn classifier, as ``load_model`` would for this run.
 
-        Give this to scorers, explainers and other libraries, because they assume sorted classes. Its ``classes_`` are
-        sorted and have the type of the labels, and it reads an array by the columns of the training table.
+        It holds no reports, and reads an array by the columns of the training table. Give it to libraries that need
+        more than the predictions, such as ``feature_names_in_``.
 
         Raises:
             ConfigurationError: No peer reported, so there is no model.
@@ -189,13 +177,11 @@ class Simulated(Tabular, ResultWithModel):
         columns = tuple(NumberColumn(name=f"x{place}", median=median) for place, median in enumerate(medians))
         return TableReading(label="y", classes=self.label_space.classes, columns=columns)
 
-    def _has_sorted_classes(self) -> bool:
-        if self._values_of_y is None:
-            return is_sorted(self.classes_)
-        return is_sorted(self._values_of_y) and (not self._asks_for_texts or is_sorted(self.classes_))
+    def _class_values(self) -> npt.NDArray[Any]:
+        return np.array(self.label_space.classes) if self.values is None else self.values
 
-    def _has_type_of_y(self) -> bool:
-        return self._values_of_y is None or self._asks_for_texts or self.classes_.tolist() == self._values_of_y.tolist()
+    def _column_order(self) -> npt.NDArray[np.intp]:
+        return sorting_order(self._class_values()) if self._sorts_classes else np.arange(len(self.label_space))
 
     def _require_model(self) -> Any:
         if self.model is None:

@@ -43,7 +43,6 @@ Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _POPULATION = cast("Engine", DefaultText("population"))
 _CLUSTER_KEYS = (CLUSTERS.key, CLUSTER_SIZE.key, MINIMUM_SIZE)
-_TEXT = cast("Predictions", DefaultText("text"))
 
 
 @own_errors
@@ -70,7 +69,7 @@ def simulate(
     engine: Engine = _POPULATION,
     seed: Seed = None,
     random_state: Seed = None,
-    labels: Predictions = _TEXT,
+    labels: Predictions = "as given",
     loss: float | None = None,
     message_loss: float | None = None,
     conditions: Mapping[str, float] | None = None,
@@ -121,9 +120,8 @@ def simulate(
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
         random_state: Another name of ``seed``.
-        labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``. If
-            it is not given and ``y`` has no strings, ``predict`` warns that its strings do not equal the values of
-            ``y``.
+        labels: Type of the predictions: ``as given`` for the type of ``y``, or ``text`` for the names of the classes.
+            The labels of a file have the type that pandas would give them.
         loss: Probability that a message is lost.
         message_loss: Another name of ``loss``.
         conditions: Keys of ``[conditions]``, such as ``delay``, in place of that whole section of a configuration.
@@ -139,7 +137,7 @@ def simulate(
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import simulate
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> done = simulate(X, y, epsilon=1.0, labels="as given")
+        >>> done = simulate(X, y, epsilon=1.0)
         >>> done.result.outcomes
         {'reported': 455}
         >>> round(done.epsilon, 2)
@@ -184,8 +182,6 @@ def simulate(
     group_names: list[Any] = []
     if groups is not None:
         table, group_names = with_groups(table, groups, X, y)
-    if y is None and labels == "as given":
-        warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)
     check_keys(resolved, Use("run", engine=engine))
@@ -223,12 +219,11 @@ def simulate(
         noisy=run.noisy,
         model=run.model,
         label_space=label_space,
-        values=values if labels == "as given" and y is not None else None,
+        values=values if labels == "as given" else None,
         reading=run.reading,
         accountant=account_of(run, kind, seeded=run_seed is not None),
-        _warns_of_texts=labels is _TEXT and y is not None and not _has_texts(y),
         _values_of_y=values,
-        _asks_for_texts=labels == "text" and labels is not _TEXT,
+        _sorts_classes=True,
         _remark=_remark_on_clusters(run, count_is_given=CLUSTERS.key in resolved.typed),
     )
 
@@ -281,7 +276,3 @@ def _members_of(roster: CollectedRoster, *, is_permuted: bool) -> Members:
         holding_minimum=None if is_permuted else roster.holding_minimum,
         adversary=roster.adversary,
     )
-
-
-def _has_texts(y: npt.ArrayLike) -> bool:
-    return any(isinstance(value, str) for value in np.asarray(y, dtype=object).ravel())

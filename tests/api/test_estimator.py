@@ -201,7 +201,7 @@ def test_a_simulation_reads_new_frames_as_it_read_the_first():
     ages = pd.array([None, *range(30, 59)] * 4, dtype="Int64")
     frame = pd.DataFrame({"age": ages, "sex": ["male", "female", "Male", "female"] * 30})
     with pytest.warns(PrivacyWarning, match="alone reveals"):
-        run = simulate(X=frame, y=[1, 0] * 60, epsilon=5.0, seed=0, labels="as given")
+        run = simulate(X=frame, y=[1, 0] * 60, epsilon=5.0, seed=0)
     encoded = np.column_stack([frame["age"].fillna(44), frame["age"].isna(), frame["sex"] == "female"])
     assert (run.predict(frame) == run.predict(encoded)).all()
     with pytest.raises(ConfigurationError, match=r"^X: sex 'other' was not in the training table"):

@@ -41,14 +41,14 @@ def test_any_name_is_a_feature_and_a_category_of_numbers_is_a_category():
 @pytest.mark.medium
 def test_a_further_column_changes_no_other():
     frame = X.assign(smoker=X["x"] > 0)
-    run = p2p_labeldp.simulate(X=Typed(frame), y=Y, labels="as given", seed=1)
+    run = p2p_labeldp.simulate(X=Typed(frame), y=Y, seed=1)
     assert (run.predict(Typed(frame.assign(remark="a text"))) == run.predict(frame)).all()
 
 
 @pytest.mark.medium
 def test_new_rows_are_examined_and_notes_name_no_options():
     frame = X.assign(zip=[1, 2, 3, 4, 5, 6, 7, 8, 9, 999] * 10, weight=["60 kg", "70 kg"] * 50)
-    run = p2p_labeldp.simulate(X=frame, y=Y, labels="as given", seed=1)
+    run = p2p_labeldp.simulate(X=frame, y=Y, seed=1)
     assert sorted(note.rpartition("; ")[2] for note in run.result.notes if "'zip'" in note) == [
         "a code for missing?",
         "remove it from X",

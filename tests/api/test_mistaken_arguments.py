@@ -54,7 +54,6 @@ def said(call):
         ("plan", {**CLUSTER, "epsilon": 1.0, "colluder_epsilon": 0.5, "colluders": 1}, []),
         ("account", {**CLUSTER, "flip_probability": 0.1, "colluders": [1, 12]}, ["colluders"]),
         ("simulate", {"data": "iris", "classes": ["setosa", "virginica"]}, ["classes"]),
-        ("simulate", {"data": "iris", "labels": "as given"}, ["labels"]),
         ("simulate", {**OWN, "settings": {"data.name": "iris"}}, ["data.name"]),
         ("simulate", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),
         ("simulate", {**OWN, "mechanism": "none", "seed": 0, "epsilon": 1.0}, ["epsilon", NO_PRIVACY]),
@@ -84,7 +83,7 @@ def test_the_classifier_names_only_parameters_that_differ_from_their_defaults():
 
 def test_classes_apply_to_the_table_of_a_configuration(configured):
     data = configured(pd.DataFrame(X, columns=["a", "b"]))
-    assert package.simulate(data=data, classes=[1, 0]).classes_.tolist() == ["1", "0"]
+    assert package.simulate(data=data, classes=[1, 0]).label_space.classes == ("1", "0")
 
 
 @pytest.mark.parametrize(
@@ -111,7 +110,7 @@ def test_every_function_names_the_columns_that_it_leaves_out(function, arguments
 
 @pytest.mark.parametrize("y", [pd.DataFrame({"ill": Y}), Y[:, None], Y[:, None] > 0, Y[:, None].tolist()])
 def test_labels_as_one_column_are_predicted_in_their_type(y):
-    predicted = package.simulate(X=X, y=y, labels="as given", seed=0).predict(X)
+    predicted = package.simulate(X=X, y=y, seed=0).predict(X)
     assert (predicted.dtype, predicted.shape) == (np.asarray(y).dtype, (300,))
 
 

@@ -119,20 +119,20 @@ def test_the_score_leaves_out_rows_without_a_label(kind, gap):
     labels = [*[gap] * 50, *Y[50:]]
     right = np.average(model.predict(X)[50:] == Y[50:], weights=weights[50:])
     for given in (labels, pd.Series(labels, dtype="category")):
-        with pytest.warns(UserWarning, match="leaves out 50 rows without a label$"):
-            assert model.score(X, given, sample_weight=weights) == pytest.approx(right)
+        assert model.score(X, given, sample_weight=weights) == pytest.approx(right)
 
 
+@pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("kind", KINDS)
-def test_the_score_names_a_lost_class_and_labels_that_are_no_class(kind):
+def test_the_score_refuses_a_lost_class_and_labels_that_are_no_class(kind):
     model = model_of(kind)
-    with pytest.warns(UserWarning, match="class 'None'.*keep_default_na=False"):
+    with pytest.raises(ConfigurationError, match="class 'None'.*keep_default_na=False"):
         model.score(X, np.where(Y == "None", None, Y))
-    with pytest.warns(UserWarning, match=r"counts 1 row as wrong, because \['mild'\]"):
+    with pytest.raises(ConfigurationError, match=r"y: \['mild'\] given.*accuracy_score"):
         model.score(X, ["mild", *Y[1:]])
     with pytest.raises(ConfigurationError, match=r"y: \['[01]', '[01]'\] given; the labels must be among"):
         model.score(X, (Y == "severe").astype(int))
-    with pytest.raises(ConfigurationError, match="y: no row has a label"):
+    with pytest.raises(ConfigurationError, match="y: no label in 200 rows"):
         model.score(X, [None] * 200)
     with pytest.raises(ConfigurationError, match="sample_weight: 2 weights given for 200 rows"):
         model.score(X, Y, sample_weight=[1, 2])

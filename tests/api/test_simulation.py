@@ -31,7 +31,7 @@ def rows(n=200):
 def test_labels_of_any_type_are_scored_and_predicted(kind):
     features, positive = rows()
     labels = positive.astype(kind)
-    done = simulate(X=features, y=labels, epsilon=8.0, clusters=2, labels="as given", seed=1)
+    done = simulate(X=features, y=labels, epsilon=8.0, clusters=2, seed=1)
     assert done.predict(features).dtype == labels.dtype
     assert done.classes_.tolist() == [kind(False), kind(True)]
     assert done.score(features, labels) > 0.8
@@ -45,7 +45,7 @@ def test_columns_of_a_frame_are_found_by_name():
     features, positive = rows()
     frame = pd.DataFrame({"age": features[:, 0], "weight": features[:, 1], "colour": np.where(positive, "red", "blue")})
     with pytest.warns(PrivacyWarning, match="alone reveals"):
-        done = simulate(X=frame, y=positive, epsilon=8.0, clusters=2, labels="as given", seed=1)
+        done = simulate(X=frame, y=positive, epsilon=8.0, clusters=2, seed=1)
     others = frame[["colour", "weight", "age"]].assign(more=1)
     assert (done.predict(others) == done.predict(frame)).all()
     with pytest.raises(ConfigurationError, match="X: the table has no column 'age'"):
@@ -152,7 +152,7 @@ def test_errors_name_the_arguments_of_the_function(function, arguments, line):
 @pytest.mark.medium
 def test_classes_can_be_numbers():
     features, positive = rows()
-    done = simulate(X=features, y=positive.astype(int), classes=[0, 1, 2], clusters=2, labels="as given")
+    done = simulate(X=features, y=positive.astype(int), classes=[0, 1, 2], clusters=2)
     assert done.classes_.tolist() == [0, 1, 2]
 
 
@@ -210,14 +210,15 @@ def test_the_score_accepts_the_spellings_that_training_merges():
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize("kind", [int, float, bool])
-def test_predictions_that_cannot_equal_the_labels_get_a_warning(kind):
+@pytest.mark.parametrize("kind", [int, bool])
+def test_the_predictions_for_a_table_equal_its_column_of_labels(kind, tmp_path):
     features, positive = rows()
-    done = simulate(X=features, y=positive.astype(kind), epsilon=8.0, clusters=2, seed=1)
-    assert done.score(features, positive.astype(kind)) > 0.8  # without a warning
-    with pytest.warns(UserWarning, match="labels='as given'") as caught:
-        assert done.predict(features).dtype.kind == "U"
-    assert [one.filename for one in caught] == [__file__]
+    frame = pd.DataFrame({"age": features[:, 0], "weight": features[:, 1], "ill": positive.astype(kind)})
+    frame.to_csv(tmp_path / "table.csv", index=False)
+    for table in (frame, tmp_path / "table.csv"):
+        predicted = simulate(table, label="ill", epsilon=8.0, clusters=2, seed=1).predict(frame)
+        assert predicted.dtype == frame["ill"].dtype
+        assert np.mean(predicted == frame["ill"]) > 0.8
 
 
 @pytest.mark.medium

@@ -170,7 +170,7 @@ def changes(monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("model", erm.MODELS)
 def test_no_library_changes_a_filter_of_our_warnings_in_a_simulation(model, changes):
-    done = simulate(X, Y, model=model, labels="as given")
+    done = simulate(X, Y, model=model)
     done.predict(X)
     done.as_classifier().predict(X)
     assert changes == []

@@ -56,7 +56,6 @@ EXCEPTIONS = {
         ("api.optional.node_search.", "faults= seed=", "search_faults()"),
         ("api.released_labels.ReleasedLabels", "scoring=", ANYONE),
         ("data.user_tables.findings.LOST_BY_PANDAS", "keep_default_na=", ANYONE),
-        ("api.simulated._TEXT_WARNING", "labels=", "open_round()"),
         ("data.user_tables.files.file_kinds._NO_TABLE", "index=", ANYONE),
         ("optional.nodes.node_checks.build_codec", "tag=", ANYONE),
     ],

@@ -164,7 +164,7 @@ def test_built_in_data_keep_their_model():
 
 @pytest.mark.slow
 def test_the_model_of_simulate_is_a_scikit_learn_pipeline():
-    done = p2p_labeldp.simulate(X=FEATURES[:1500], y=ILL[:1500], seed=0, labels="as given")
+    done = p2p_labeldp.simulate(X=FEATURES[:1500], y=ILL[:1500], seed=0)
     assert 0.08 < done.predict(NEW).mean() < 0.2
     assert (pickle.loads(pickle.dumps(done.model)).predict(NEW) == done.predict(NEW)).all()
     assert clone(done.model).fit(FEATURES, ILL.astype(int)).score(FEATURES, ILL) > 0.9
