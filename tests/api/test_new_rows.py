@@ -126,7 +126,7 @@ def test_the_score_leaves_out_rows_without_a_label(kind, gap):
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_score_refuses_a_lost_class_and_labels_that_are_no_class(kind):
     model = model_of(kind)
-    with pytest.raises(ConfigurationError, match="class 'None'.*keep_default_na=False"):
+    with pytest.raises(ConfigurationError, match=r"class 'None'.*keep_default_na=False"):
         model.score(X, np.where(Y == "None", None, Y))
     with pytest.raises(ConfigurationError, match=r"y: \['mild'\] given.*accuracy_score"):
         model.score(X, ["mild", *Y[1:]])
