@@ -15,7 +15,8 @@ from p2p_labeldp import ConfigurationError, LabelDPClassifier, plan_roster, rele
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data.labels import RATINGS_RECIPE, LabelSpace
 from p2p_labeldp.engines import population
-from p2p_labeldp.results.verdict import verdict_of, with_advice_on_numbers
+from p2p_labeldp.results.verdict import with_advice_on_numbers
+from tests.support.exact_counts import exact_verdict
 
 PROGRAM = str(Path(__file__).parents[1] / "examples" / "ratings.py")
 example = SimpleNamespace(**runpy.run_path(PROGRAM))
@@ -131,7 +132,7 @@ def test_the_margin_of_the_mean_holds_and_is_not_much_too_wide(shares, sizes, ep
 def test_only_a_poor_verdict_on_several_numbers_gets_the_advice_and_its_rating_stays(classes, is_right, points_there):
     labels = np.arange(300) % len(classes)
     predicted = labels if is_right else np.zeros_like(labels)
-    verdict = verdict_of(predicted, labels, label_space=LabelSpace(classes=classes), flip=0.1)
+    verdict = exact_verdict(predicted, labels, label_space=LabelSpace(classes=classes), flip=0.1)
     advised = with_advice_on_numbers(verdict)
     assert any(RATINGS_RECIPE in advice for advice in advised.advice) == points_there
     assert (advised.usefulness, advised.sentence) == (verdict.usefulness, verdict.sentence)

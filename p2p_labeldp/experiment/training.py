@@ -40,6 +40,8 @@ from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.results import held_out_counts
+from p2p_labeldp.results.held_out_counts import HeldOutCounts
 from p2p_labeldp.results.leading_score import Score, leading_score
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, auc, figures_of
@@ -311,15 +313,26 @@ def held_out_verdict(
 
 
 def _judged(prepared: PreparedRun, model: Any, *, flip: float, alternatives: Sequence[str]) -> Verdict:
+    counts = held_out_counts_of(prepared, model, math.inf)
+    risk = _risk_figures(prepared, model, counts)
+    return verdict_of(counts, label_space=prepared.split.label_space, flip=flip, risk=risk, alternatives=alternatives)
+
+
+def held_out_counts_of(prepared: PreparedRun, model: Any, epsilon: float) -> HeldOutCounts:
     split = prepared.split
-    return verdict_of(
+    case = _calibration(prepared, model).case if leading_score_of(prepared) is Score.AUC else None
+    return held_out_counts.count(
         erm.predictions(model, split.test_features),
         split.test_labels,
-        label_space=split.label_space,
-        flip=flip,
-        risk=_risk_figures(prepared, model),
-        alternatives=alternatives,
+        classes=len(split.label_space),
+        epsilon=epsilon,
+        scores=None if case is None else scores(model, split.test_features, case),
+        case=1 if case is None else case,
     )
+
+
+def _calibration(prepared: PreparedRun, model: Any) -> Calibration:
+    return getattr(model, "calibration_", Calibration()).naming_the_event(prepared.split.label_space.classes)
 
 
 def _keys_refused_with(prepared: PreparedRun, kind: kinds.Kind) -> list[str]:
@@ -337,16 +350,13 @@ def leading_score_of(prepared: PreparedRun) -> Score:
     return leading_score(has_auc=len(split.label_space) == 2, is_built_in=is_built_in, method=choose_method(prepared))
 
 
-def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
-    split = prepared.split
-    if leading_score_of(prepared) is not Score.AUC or not has_auc(split):
+def _risk_figures(prepared: PreparedRun, model: Any, counts: HeldOutCounts) -> RiskFigures | None:
+    if counts.scores is None:
         return None
-    calibration = getattr(model, "calibration_", Calibration()).naming_the_event(split.label_space.classes)
     return figures_of(
-        scores(model, split.test_features, calibration.case),
-        split.test_labels == calibration.case,
-        case=split.label_space.classes[calibration.case],
-        threshold=calibration.threshold,
+        counts,
+        case=prepared.split.label_space.classes[counts.case],
+        threshold=_calibration(prepared, model).threshold,
         calibrated=identify_method(model) == "risk",
     )
 

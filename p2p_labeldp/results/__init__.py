@@ -6,6 +6,7 @@
 - ``mechanism_guarantees``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
 - ``worst_cluster``: the largest epsilon of many rosters; ``peer_guarantee``: what holds for the label of one peer
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
+- ``held_out_counts``: the noisy table of counts, from which all figures about held-out labels are computed
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
 - ``leading_score``: which score judges a model in every command, and when its accuracy would mislead
 - ``class_shares``: the share of each class in one cluster; ``share_intervals``: in several, and from masked counts

@@ -1,6 +1,7 @@
 """How well the risks of a model for two classes fit the true labels of the held-out rows.
 
-These labels are not protected. The figures still have two digits only, because further digits would identify rows.
+Every figure is computed from ``held_out_counts``, and its interval allows for the noise of these counts. The sums
+below use the counts as they were released, negative ones too, because cutting them would bias the figures.
 """
 
 import math
@@ -10,12 +11,16 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.results.held_out_counts import HeldOutCounts
+
 NORMAL = 1.96  # standard errors of a 95 % confidence interval
+_LAPLACE = 2.12  # the same for Laplace noise, whose tails are longer
 _GROUPS = 10  # most groups of the calibration plot
 _GROUP_ROWS = 25  # fewest rows in a group
 # Risks are too extreme if the slope is below the first value, and its upper limit is below the second.
 _LEAST_SLOPE = 0.8
 _CLEAR_SLOPE = 0.9
+_WIDEST_SLOPE_MARGIN = 1.0  # of a slope from noisy counts; with a wider one, the slope is mostly noise
 
 Floats = npt.NDArray[np.float64]
 Cases = npt.NDArray[np.bool_]
@@ -32,12 +37,14 @@ class Estimate(msgspec.Struct, frozen=True):
         return f"{self.value:.2f} ({self.low:.2f} to {self.high:.2f})"
 
 
-class RiskGroup(msgspec.Struct, frozen=True, kw_only=True):
+class RiskGroup(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Held-out rows with similar risks: their number, how many are cases, and their mean risk."""
 
     rows: int
     cases: int
     risk: float
+    interval: tuple[float, float] | None = None
+    """95 % confidence interval of the share of cases; left out if their number is exact."""
 
 
 class RiskFigures(msgspec.Struct, frozen=True, kw_only=True):
@@ -54,7 +61,7 @@ class RiskFigures(msgspec.Struct, frozen=True, kw_only=True):
     slope: Estimate | None = None
     """Calibration slope: below 1 the risks are too extreme, above 1 too cautious. Null if the rows do not tell."""
     groups: list[RiskGroup] = []
-    """Groups of equal size, by ascending risk; empty if the scores are not risks."""
+    """Groups by ascending risk; empty if the scores are not risks."""
 
     @property
     def caution(self) -> str:
@@ -70,32 +77,47 @@ class RiskFigures(msgspec.Struct, frozen=True, kw_only=True):
         return f"risks are {fault} (calibration slope {self.slope.value:.2f}); use them only to rank rows"
 
 
-def figures_of(risks: Floats, cases: Cases, *, case: str, threshold: float, calibrated: bool) -> RiskFigures:
-    """Compares risks with the truth. There must be a case and another row. ``calibrated`` is false for mere scores."""
-    figures = RiskFigures(case=case, threshold=float(f"{threshold:.2g}"), auc=_auc_estimate(risks, cases))
+def figures_of(counts: HeldOutCounts, *, case: str, threshold: float, calibrated: bool) -> RiskFigures | None:
+    """Compares the scores of two classes with the truth; None unless the counts show rows of both, beyond noise.
+
+    ``calibrated`` is false for mere scores, which are not risks.
+    """
+    risks = counts.scores
+    assert risks is not None
+    cases = _cases(counts)
+    if min(cases, len(counts) - cases) <= math.sqrt(counts.class_variance):
+        return None
+    figures = RiskFigures(case=case, threshold=float(f"{threshold:.2g}"), auc=_auc_estimate(counts))
     if not calibrated:
         return figures
-    order = np.array_split(np.argsort(risks, kind="stable"), min(_GROUPS, max(1, len(risks) // _GROUP_ROWS)))
-    observed = int(cases.sum())
-    rows = len(cases)
-    shares = observed / rows, *share_interval(observed, rows)
+    shares = cases / len(counts), *share_interval(cases, len(counts), counts.class_variance)
     return msgspec.structs.replace(
         figures,
         observed_to_expected=_round_estimate(*(share / max(risks.mean(), 1e-9) for share in shares)),
-        slope=_slope(risks, cases),
-        groups=[
-            RiskGroup(rows=len(group), cases=int(cases[group].sum()), risk=float(f"{risks[group].mean():.2g}"))
-            for group in order
-        ],
+        slope=_slope(counts),
+        groups=_groups(counts),
     )
 
 
-def share_interval(hits: int, rows: int) -> tuple[float, float]:
-    """Returns Wilson's 95 % confidence interval for the share ``hits / rows``."""
+def squared_margin(sampling: Any, noise: Any) -> Any:
+    """Returns the square of a 95 % margin, from the variances that sampling and the noise of the counts cause."""
+    return NORMAL**2 * sampling + _LAPLACE**2 * noise
+
+
+def share_interval(hits: int, rows: int, noise: float = 0.0) -> tuple[float, float]:
+    """Returns Wilson's 95 % confidence interval for the share ``hits / rows``.
+
+    It has all shares p from which the hits are at most one margin away, where sampling has the variance
+    rows p (1 - p). ``noise`` is the variance of the noise in ``hits``.
+    """
     from scipy.stats import binomtest
 
-    low, high = binomtest(hits, rows).proportion_ci(method="wilson")
-    return float(low), float(high)
+    if not noise:
+        low, high = binomtest(hits, rows).proportion_ci(method="wilson")
+        return float(low), float(high)
+    sampling = squared_margin(rows, 0)
+    low, high = np.sort(np.roots([rows**2 + sampling, -2 * hits * rows - sampling, hits**2 - squared_margin(0, noise)]))
+    return max(float(low), 0.0), min(float(high), 1.0)
 
 
 def auc(scores: Floats, cases: Cases) -> float:
@@ -105,35 +127,125 @@ def auc(scores: Floats, cases: Cases) -> float:
     return float(roc_auc_score(cases, scores))
 
 
-def _auc_estimate(risks: Floats, cases: Cases) -> Estimate:
+def auc_noise(counts: HeldOutCounts, true: Any) -> Any:
+    """Returns the variance that the noise adds to the AUC, if that is ``true``: a number, or an array of them.
+
+    The noise of a cell changes both the sum of the ranks and the number of pairs, by which that sum is divided.
+    """
+    if counts.is_exact:
+        return 0.0
+    cases = _cases(counts)
+    others = len(counts) - cases
+    effects = np.subtract.outer((true - 0.5) * (others - cases), _rank_weights(counts))
+    return counts.variance * np.sum(effects**2, axis=-1) / (cases * others) ** 2
+
+
+def _cases(counts: HeldOutCounts) -> int:
+    rows, _ = counts.by_class()
+    return int(rows[counts.case])
+
+
+def _auc_estimate(counts: HeldOutCounts) -> Estimate:
     """The interval has all values that the AUC does not reject, with Hanley and McNeil's variance at each value and the
     mean size of the classes. Unlike an interval from the observed variance, it stays wide if a few cases rank first."""
-    value = auc(risks, cases)
-    pairs = int(cases.sum()) * int((~cases).sum())
+    assert counts.scores is not None
+    rows = len(counts)
+    pairs = _cases(counts) * (rows - _cases(counts))
+    if counts.is_exact:
+        value = auc(counts.scores, counts.table > 0)
+    else:
+        value = float(np.clip(0.5 + _rank_weights(counts) @ counts.table / pairs, 0, 1))
     true = np.append(np.linspace(0, 1, 1001), value)
-    variance = true * (1 - true) * (1 + (len(cases) / 2 - 1) * ((1 - true) / (2 - true) + true / (1 + true))) / pairs
-    accepted = true[(value - true) ** 2 <= NORMAL**2 * variance]
+    variance = true * (1 - true) * (1 + (rows / 2 - 1) * ((1 - true) / (2 - true) + true / (1 + true))) / pairs
+    accepted = true[(value - true) ** 2 <= squared_margin(variance, auc_noise(counts, true))]
     return _round_estimate(value, accepted.min(), accepted.max())
 
 
-def _slope(risks: Floats, cases: Cases) -> Estimate | None:
+def _rank_weights(counts: HeldOutCounts) -> Floats:
+    """Returns a weight for each cell, so that the weighted counts estimate the sum of the cases' centred ranks.
+
+    The AUC is 1/2 plus this sum divided by the number of pairs. A case has roughly the mean rank of its cell. But that
+    alone would understate the AUC, because cases are more frequent at the upper end of a cell too. So the share of
+    cases is taken to rise within a cell as it does across the cell and its two neighbours.
+    """
+    from scipy.stats import rankdata
+
+    assert counts.cells is not None
+    ranks = rankdata(counts.scores) - (len(counts) + 1) / 2
+    sizes = np.bincount(counts.cells)
+    mean_ranks = np.bincount(counts.cells, ranks) / sizes
+    squares_within = np.bincount(counts.cells, (ranks - mean_ranks[counts.cells]) ** 2)
+    weights = mean_ranks.copy()
+    for cell in range(len(sizes)):
+        near = slice(max(cell - 1, 0), cell + 2)
+        distances = mean_ranks[near] - np.average(mean_ranks[near], weights=sizes[near])
+        squares_between = sizes[near] @ distances**2
+        if squares_between > squares_within[cell]:  # otherwise the neighbours are too small to show a rise
+            weights[near] += squares_within[cell] * distances / squares_between
+    return weights
+
+
+def _groups(counts: HeldOutCounts) -> list[RiskGroup]:
+    """Returns the cells of noisy counts. Exact counts have a cell for each row, and get groups of equal size."""
+    risks = counts.scores
+    assert risks is not None
+    assert counts.cells is not None
+    if counts.is_exact:
+        order = np.array_split(np.argsort(risks, kind="stable"), min(_GROUPS, max(1, len(risks) // _GROUP_ROWS)))
+        return [_group(risks[rows], int(counts.table[rows].sum()), 0.0) for rows in order]
+    cases = counts.cases_by_cell().tolist()
+    return [_group(risks[counts.cells == cell], cases[cell], counts.variance) for cell in range(len(cases))]
+
+
+def _group(risks: Floats, cases: int, noise: float) -> RiskGroup:
+    interval = share_interval(cases, len(risks), noise) if noise else None
+    return RiskGroup(rows=len(risks), cases=cases, risk=float(f"{risks.mean():.2g}"), interval=interval)
+
+
+def _slope(counts: HeldOutCounts) -> Estimate | None:
     """Fits a logistic regression of the truth on the log odds. None if they separate the classes: it has no optimum."""
-    from scipy.special import expit, logit
+    from scipy.special import logit
 
     from p2p_labeldp.learning import convergence
     from p2p_labeldp.learning.label_sums import LabelSums
 
-    odds = logit(np.clip(risks, 1e-9, 1 - 1e-9))
-    if odds[cases].min() >= odds[~cases].max() or odds[cases].max() <= odds[~cases].min() or odds.std() < 0.01:
+    cells = counts.cells
+    assert counts.scores is not None
+    assert cells is not None
+    stated_odds = logit(np.clip(counts.scores, 1e-9, 1 - 1e-9))
+    odds = stated_odds - stated_odds.mean()
+    sizes = np.bincount(cells)
+    cases = counts.cases_by_cell()
+    cell_odds = np.bincount(cells, odds) / sizes
+    with_cases = cell_odds[cases > 0]
+    with_others = cell_odds[cases < sizes]
+    if with_cases.min() >= with_others.max() or with_cases.max() <= with_others.min() or odds.std() < 0.01:
         return None
-    odds -= odds.mean()
+    sums = LabelSums.of_counts(cells, np.column_stack([sizes - counts.table, counts.table]), counts.variance)
     with convergence.watched() as fits:
-        intercept, slope = LabelSums.of_reports(np.arange(len(odds)), 1 * cases, 0.0).fit(odds[:, None], prior=1e4)
+        intercept, slope = sums.fit(odds[:, None], prior=1e4)
     if not fits.converged:  # a slope that has not settled would be a wrong figure
         return None
-    spread = expit(intercept + slope * odds) * expit(-intercept - slope * odds)
-    margin = NORMAL / math.sqrt(spread @ (odds - np.average(odds, weights=spread)) ** 2)
+    margin = _slope_margin(counts, odds, intercept + slope * odds)
+    if not counts.is_exact:
+        # Noise in nearly pure cells flattens the fit, and a flat fit looks precise. The risks themselves have no noise.
+        margin = max(margin, _slope_margin(counts, odds, stated_odds))
+        if margin > _WIDEST_SLOPE_MARGIN:
+            return None
     return _round_estimate(slope, slope - margin, slope + margin)
+
+
+def _slope_margin(counts: HeldOutCounts, odds: Floats, true_odds: Floats) -> float:
+    """Returns the 95 % margin of the slope on the centred log ``odds``, if the rows have these ``true_odds``."""
+    from scipy.special import expit
+
+    assert counts.cells is not None
+    spread = np.maximum(expit(true_odds) * expit(-true_odds), 1e-100)
+    cell_spread = np.bincount(counts.cells, spread)
+    centres = np.bincount(counts.cells, spread * odds) / cell_spread
+    weights = cell_spread**2 / squared_margin(cell_spread, counts.variance)
+    precision = weights @ (centres - np.average(centres, weights=weights)) ** 2
+    return 1 / math.sqrt(precision) if precision else math.inf
 
 
 def _round_estimate(*values: Any) -> Estimate:

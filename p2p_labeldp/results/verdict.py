@@ -1,8 +1,8 @@
 """Judges whether a private model is of any use.
 
 The model of a user's table with two classes is judged by its AUC. Any other is compared with the best constant, which
-always predicts the most frequent class of the held-out rows. Only these rows are counted, and their labels are not
-protected, so a verdict costs no privacy.
+always predicts the most frequent class of the held-out rows. A verdict reads no label, only ``held_out_counts``, so it
+costs no further privacy. Its tests allow for the noise of these counts.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from enum import Enum
-from typing import Any
 
 import msgspec
 import numpy as np
@@ -19,10 +18,9 @@ import numpy.typing as npt
 from p2p_labeldp.data.labels import RATINGS_RECIPE, LabelSpace
 from p2p_labeldp.data.user_tables.columns.spellings import plain_number
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.results.risk_figures import NORMAL, RiskFigures, share_interval
+from p2p_labeldp.results.held_out_counts import HeldOutCounts, Integers
+from p2p_labeldp.results.risk_figures import RiskFigures, auc_noise, share_interval, squared_margin
 from p2p_labeldp.user_io.remedies import Reader, Wording, plain_words
-
-Labels = npt.NDArray[np.integer[Any]]
 
 SMALL_SKILL = 0.2
 """Skill below which a model is hardly useful. Skill is balanced accuracy, scaled from 0 (guessing) to 1 (perfect)."""
@@ -72,6 +70,13 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Ranking and calibration; only for a user's table with two classes, if the held-out rows have both."""
     plain_advice: dict[str, str] | None = None
     """The words of the report page for each ``advice`` that names an option."""
+    constant_interval: tuple[float, float] | None = None
+    """95 % confidence interval of the accuracy of always predicting ``commonest``; left out if the counts are exact."""
+
+    @property
+    def has_noise(self) -> bool:
+        """Whether the counts are estimates, because noise protects the held-out labels."""
+        return self.constant_interval is not None
 
     @property
     def accuracy(self) -> float:
@@ -101,11 +106,9 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 def verdict_of(
-    predicted: Labels,
-    labels: Labels,
+    counts: HeldOutCounts,
     *,
     label_space: LabelSpace,
-    commonest: int = 0,
     flip: float,
     risk: RiskFigures | None = None,
     source: str = "held-out rows",
@@ -117,47 +120,41 @@ def verdict_of(
     is not enough: a model that never predicts a class with 2 % of the rows can still be 98 % accurate.
 
     Args:
-        predicted: Predicted classes, as indices, shape (n,).
-        labels: True classes, shape (n,).
+        counts: What is released about their labels.
         label_space: The classes.
-        commonest: Index of the class to compare with, if several are the most frequent ones among ``labels``.
         flip: Largest flip probability of a cluster.
         risk: How well the model ranks these rows. If it is given, it decides instead of the recall.
         source: What the sentence calls these rows.
         alternatives: Advice on other mechanisms, for a model that is not useful. Default: on all of them.
     """
     names = label_space.classes
-    rows = np.bincount(labels, minlength=len(names))
-    correct = np.bincount(labels[predicted == labels], minlength=len(names))
+    rows, correct = counts.by_class()
+    guesses = np.bincount(counts.predicted, minlength=len(names))
     hits = int(correct.sum())
-    total = len(labels)
-    baseline = int(rows.max())
-    if rows[commonest] < baseline:
-        commonest = int(rows.argmax())
-    present = _classes_to_judge(rows)
-    count = int(present.sum())
-    # One row of each outcome is added, so that 3 of 3 is not taken for certain.
-    shares = (correct[present] + 1) / (rows[present] + 2)
-    error = math.sqrt(float((shares * (1 - shares) / (rows[present] + 2)).sum())) / count
-    skill = (float((correct[present] / rows[present]).mean()) - 1 / count) / (1 - 1 / count) if count > 1 else 0.0
-    margin = NORMAL * error / (1 - 1 / count) if count > 1 else 1.0
+    total = len(counts)
+    commonest = int(rows.argmax())
+    baseline = int(rows[commonest])
+    skill, margin = _skill(rows, correct, counts.class_variance)
     other = f"always predicting {names[commonest]!r}"
-    compared = f"{hits} of {total} {source} are right; {other} gets {baseline}"
-    missed = [repr(names[i]) for i in np.flatnonzero((rows > 0) & (correct == 0))]
+    about = "" if counts.is_exact else "about "
+    compared = f"{about}{hits} of {total} {source} are right; {other} gets {about}{baseline}"
+    # Noise can hide the hits of a class. Then it is only certain that a class which is never predicted has none.
+    has_no_hit = (correct if counts.is_exact else guesses) == 0
+    missed = [repr(names[i]) for i in np.flatnonzero((rows > 0) & has_no_hit)]
     if missed:
         compared += f"; the model finds no row of {', '.join(missed)}"
     like_guessing = skill <= margin if risk is None else risk.auc.low <= 0.5
-    interval = share_interval(hits, total)
+    interval = share_interval(hits, total, counts.hits_variance)
     beats_constant = interval[0] > baseline / total
     if like_guessing and not beats_constant:
         usefulness = Usefulness.NONE
         reason = f"no better than {other}, as far as {total} {source} show"
     elif risk is not None:
-        usefulness, reason = _by_ranking(risk, names, rows, source)
+        usefulness, reason = _by_ranking(risk, names, rows, source, noise=auc_noise(counts, 0.5))
     elif skill < SMALL_SKILL or hits <= baseline:
         usefulness = Usefulness.HARDLY
         reason = compared
-    elif like_guessing or not beats_constant or _chance_of_guessing(hits, rows, predicted) > _LUCK:
+    elif like_guessing or not beats_constant or _chance_of_guessing(hits, rows, guesses, counts.hits_variance) > _LUCK:
         usefulness = Usefulness.HARDLY
         reason = f"{compared}, but the {source} are too few to be sure"
     else:
@@ -177,6 +174,7 @@ def verdict_of(
         interval=interval,
         advice=[],
         risk=risk,
+        constant_interval=None if counts.is_exact else share_interval(baseline, total, counts.class_variance),
     ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names), alternatives))
 
 
@@ -210,25 +208,52 @@ def with_advice_on_numbers(verdict: Verdict) -> Verdict:
     return verdict.advising([advice, *verdict.advice])
 
 
-def _chance_of_guessing(hits: int, rows: npt.NDArray[np.int64], predicted: Labels) -> float:
-    """Returns the probability of so many hits for a guesser that names each class as often as the model does."""
+def _skill(rows: Integers, correct: Integers, noise: float) -> tuple[float, float]:
+    """Returns the skill and its 95 % margin. ``noise`` is the variance of the noise in the rows of a class."""
+    present = _classes_to_judge(rows, noise)
+    count = int(present.sum())
+    if count < 2:
+        return 0.0, 1.0
+    rows = rows[present]
+    correct = correct[present]
+    # One row of each outcome is added, so that 3 of 3 is not taken for certain.
+    shares = (correct + 1) / (rows + 2)
+    sampling = float((shares * (1 - shares) / (rows + 2)).sum())
+    # The hits and the misses of a class have about half of the noise each.
+    from_noise = float((noise / 2 * (shares**2 + (1 - shares) ** 2) / rows**2).sum())
+    skill = (float((correct / rows).mean()) - 1 / count) / (1 - 1 / count)
+    return skill, math.sqrt(squared_margin(sampling, from_noise)) / (count - 1)
+
+
+def _chance_of_guessing(hits: int, rows: Integers, guesses: Integers, noise: float) -> float:
+    """Returns the probability of so many hits for a guesser that names each class as often as the model does.
+
+    ``noise`` is the variance of the noise in ``hits``. Their lead over the guesser shrinks by as much as the noise
+    widens their spread.
+    """
     from scipy.special import bdtrc
 
-    total = len(predicted)
-    guesses = np.bincount(predicted, minlength=len(rows))
-    return float(bdtrc(hits - 1, total, float(rows @ guesses) / total**2))
+    total = int(rows.sum())
+    chance = float(rows @ guesses) / total**2
+    if noise:
+        sampling = total * chance * (1 - chance)
+        hits = round(total * chance + (hits - total * chance) * math.sqrt(sampling / (sampling + noise)))
+    return float(bdtrc(hits - 1, total, chance))
 
 
 def _by_ranking(
-    risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.int64], source: str
+    risk: RiskFigures, names: Sequence[str], rows: Integers, source: str, *, noise: float
 ) -> tuple[Usefulness, str]:
-    """Rates a model that is significantly better than guessing by its AUC, and gives the reason."""
+    """Rates a model that is significantly better than guessing by its AUC, and gives the reason.
+
+    ``noise`` is the variance that the noise of the counts adds to the AUC of a guesser.
+    """
     auc = risk.auc
     other = names[1 - names.index(risk.case)]
     reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"
     if auc.value < USEFUL_AUC:
         return Usefulness.HARDLY, reason
-    if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * _shuffled_error(rows):
+    if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * math.sqrt(_shuffled_error(rows) ** 2 + noise):
         return Usefulness.HARDLY, f"{reason}, but the {source} are too few to be sure"
     return Usefulness.USEFUL, reason
 
@@ -258,28 +283,26 @@ def rows_to_be_sure(verdict: Verdict) -> int | None:
     return math.ceil(int(rows.sum()) * max(excess, 1.1) ** 2 / 10) * 10
 
 
-def _shuffled_error(rows: npt.NDArray[np.int64]) -> float:
+def _shuffled_error(rows: Integers) -> float:
     """Returns the standard error of the AUC of shuffled labels, from the number of rows of both classes."""
     return math.sqrt((rows.sum() + 1) / (12 * rows.prod()))
 
 
-def _rare(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+def _rare(rows: Integers) -> npt.NDArray[np.bool_]:
     """Marks the rare classes: those with less than a tenth of the average number of rows per class."""
     return rows < 0.1 * int(rows.sum()) / len(rows)
 
 
-def _classes_to_judge(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+def _classes_to_judge(rows: Integers, noise: float) -> npt.NDArray[np.bool_]:
     """Marks the classes that count for the verdict.
 
     Rare classes with few rows are left out if two others remain, because their variance would dominate the test.
     """
-    enough = (rows >= FEW_ROWS) | ~_rare(rows)
+    enough = (rows >= FEW_ROWS + math.sqrt(squared_margin(0, noise))) | ~_rare(rows)
     return enough if enough.sum() > 1 else rows > 0
 
 
-def _advice(
-    rows: npt.NDArray[np.int64], flip: float, num_classes: int, alternatives: Sequence[str] | None
-) -> list[str]:
+def _advice(rows: Integers, flip: float, num_classes: int, alternatives: Sequence[str] | None) -> list[str]:
     advice = []
     if flip > 0.3 * (num_classes - 1) / num_classes:
         advice.append(f"up to {100 * flip:.0f} % of the labels are replaced: larger clusters or a larger epsilon help")

@@ -6,7 +6,8 @@ from scipy.special import expit
 
 from p2p_labeldp import simulate
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.results.risk_figures import Estimate, figures_of
+from p2p_labeldp.results.risk_figures import Estimate
+from tests.support.exact_counts import exact_figures
 
 
 @pytest.mark.slow
@@ -31,7 +32,7 @@ def test_sharp_markers_in_a_large_table_give_a_slope_near_one():
 def test_a_slope_that_is_clearly_off_is_put_into_words(factor, words):
     random = np.random.default_rng(0)
     odds = random.normal(scale=2, size=4000)
-    found = figures_of(
+    found = exact_figures(
         expit(factor * odds), random.random(4000) < expit(odds), case="a", threshold=0.5, calibrated=True
     )
     assert words in found.caution if words else not found.caution
@@ -40,7 +41,7 @@ def test_a_slope_that_is_clearly_off_is_put_into_words(factor, words):
 def test_risks_in_the_reverse_order_are_not_advised_for_ranking():
     odds = np.linspace(-4, 4, 400)
     cases = np.random.default_rng(0).random(400) < expit(odds)
-    found = figures_of(expit(-odds), cases, case="a", threshold=0.5, calibrated=True)
+    found = exact_figures(expit(-odds), cases, case="a", threshold=0.5, calibrated=True)
     assert found.slope.high < 0
     assert not found.caution
 

@@ -12,7 +12,8 @@ from p2p_labeldp.reports import shares
 from p2p_labeldp.reports.html import page
 from p2p_labeldp.results.class_shares import ClassShare, ValueShares
 from p2p_labeldp.results.share_intervals import NoisyCounts, ReportCounts
-from p2p_labeldp.results.verdict import Usefulness, verdict_of
+from p2p_labeldp.results.verdict import Usefulness
+from tests.support.exact_counts import exact_verdict
 
 ALONE = "need not add up to 100 %"
 CLASSES = list("abcdefghij")
@@ -72,7 +73,7 @@ def test_the_margin_holds_for_the_largest_of_ten_equal_classes(mechanism, draw, 
 def test_a_page_begins_with_the_shares_unless_its_model_is_useful(right, usefulness):
     labels = np.arange(100) % 2
     predicted = np.where(np.arange(100) < right, labels, 1 - labels)
-    verdict = verdict_of(predicted, labels, label_space=LabelSpace(classes=("a", "b")), flip=0.1)
+    verdict = exact_verdict(predicted, labels, label_space=LabelSpace(classes=("a", "b")), flip=0.1)
     verdict = msgspec.structs.replace(verdict, usefulness=usefulness)
     text = page.render([kept(changed(verdict=verdict, shares=estimates(0.7, 0.3)))], [()])
     shares_are_first = text.index("How common is each class?") < text.index("Is the model of use?")

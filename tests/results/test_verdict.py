@@ -11,9 +11,9 @@ from p2p_labeldp import simulate
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import single_cluster
 from p2p_labeldp.reports.terminal import result_table
-from p2p_labeldp.results.risk_figures import figures_of
 from p2p_labeldp.results.saved_run import corrected_verdict
-from p2p_labeldp.results.verdict import Usefulness, is_poor, verdict_of
+from p2p_labeldp.results.verdict import Usefulness, is_poor
+from tests.support.exact_counts import exact_figures, exact_verdict
 
 FLIP = 0.03
 
@@ -28,7 +28,7 @@ def judged(share, strength, *, rows=6000, seed=0, classes=("no", "yes")):
     noisy = np.where(rng.random(rows) < FLIP, (labels + 1) % len(classes), labels)
     train, test = slice(0, rows * 2 // 3), slice(rows * 2 // 3, rows)
     predicted = LogisticRegression().fit(features[train], noisy[train]).predict(features[test])
-    return verdict_of(predicted, labels[test], label_space=LabelSpace(classes=classes), flip=FLIP)
+    return exact_verdict(predicted, labels[test], label_space=LabelSpace(classes=classes), flip=FLIP)
 
 
 @pytest.mark.parametrize("share", [0.2, 0.5])
@@ -61,7 +61,7 @@ def test_three_classes_are_counted_one_by_one():
 
 def test_one_row_of_a_third_class_does_not_decide_the_verdict():
     labels, predicted = np.repeat([0, 1, 2], [134, 45, 1]), np.repeat([0, 1], [154, 26])
-    verdict = verdict_of(predicted, labels, label_space=LabelSpace(classes=("a", "b", "c")), commonest=0, flip=FLIP)
+    verdict = exact_verdict(predicted, labels, label_space=LabelSpace(classes=("a", "b", "c")), flip=FLIP)
     assert verdict.usefulness is Usefulness.USEFUL
     assert verdict.sentence.endswith("finds no row of 'c'")
     assert str(verdict).startswith("The model is useful at this epsilon, but finds no row of 1 of its 3 classes: ")
@@ -71,14 +71,14 @@ def counted(rows, found, **arguments):
     """Judges a model of two classes that finds so many of the rows of each."""
     labels = np.repeat([0, 1], rows)
     predicted = np.repeat([0, 1, 1, 0], [found[0], rows[0] - found[0], found[1], rows[1] - found[1]])
-    return verdict_of(predicted, labels, label_space=LabelSpace(classes=("ill", "well")), flip=FLIP, **arguments)
+    return exact_verdict(predicted, labels, label_space=LabelSpace(classes=("ill", "well")), flip=FLIP, **arguments)
 
 
 @pytest.mark.parametrize(
     ("found", "usefulness"), [((39, 25), "hardly useful"), ((39, 36), "hardly useful"), ((39, 46), "useful")]
 )
-def test_a_model_must_beat_the_best_constant_whichever_class_is_named(found, usefulness):
-    verdict = counted((39, 75), found, commonest=0)
+def test_a_model_must_beat_the_best_constant(found, usefulness):
+    verdict = counted((39, 75), found)
     assert (verdict.usefulness.value, verdict.commonest) == (usefulness, "well")
     assert verdict.sentence.endswith("always predicting 'well' gets 75")
 
@@ -132,9 +132,9 @@ def test_a_model_of_a_single_cluster_is_never_useful(monkeypatch):
 
 def ranked(risks, cases):
     """Judges risks with the threshold 0.1."""
-    risk = figures_of(risks, cases, case="yes", threshold=0.1, calibrated=True)
+    risk = exact_figures(risks, cases, case="yes", threshold=0.1, calibrated=True)
     space = LabelSpace(classes=("no", "yes"))
-    return verdict_of((risks > 0.1).astype(int), cases.astype(int), label_space=space, commonest=0, flip=0, risk=risk)
+    return exact_verdict((risks > 0.1).astype(int), cases.astype(int), label_space=space, flip=0, risk=risk)
 
 
 @pytest.mark.medium
@@ -187,7 +187,7 @@ def of_counts(rows, found):
     labels = np.repeat(np.arange(len(rows)), rows)
     is_right = np.concatenate([np.arange(total) < right for total, right in zip(rows, found, strict=True)])
     predicted = np.where(is_right, labels, (labels + 1) % len(rows))
-    return verdict_of(predicted, labels, label_space=LabelSpace(classes=tuple("abcd"[: len(rows)])), flip=FLIP)
+    return exact_verdict(predicted, labels, label_space=LabelSpace(classes=tuple("abcd"[: len(rows)])), flip=FLIP)
 
 
 def test_a_model_whose_interval_contains_the_constant_is_not_useful_even_if_it_was_saved_so():

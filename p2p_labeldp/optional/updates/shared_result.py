@@ -8,7 +8,9 @@ duration. The local guarantee is the limit that holds for every peer, not the va
 from __future__ import annotations
 
 import hashlib
+import math
 from dataclasses import asdict, dataclass
+from functools import partial
 from typing import Literal
 
 import msgspec
@@ -24,7 +26,7 @@ from p2p_labeldp.optional.updates.engines.interface import FederationTerms, Trai
 from p2p_labeldp.optional.updates.mechanisms.norms import Vector
 from p2p_labeldp.optional.updates.public_rows import PublicRows, Source
 from p2p_labeldp.optional.updates.result import Central
-from p2p_labeldp.results import json_text
+from p2p_labeldp.results import held_out_counts, json_text
 from p2p_labeldp.results.risk_figures import figures_of
 from p2p_labeldp.results.saved_model import UPDATES_VERSION, SavedModel
 from p2p_labeldp.results.statement import Engine
@@ -204,21 +206,18 @@ def _judge_on_public_rows(
 ) -> Verdict:
     labels = np.array(public.labels)
     scores = model.scores(np.array(public.features))
+    label_space = public.reading.label_space
+    count = partial(held_out_counts.count, model.predicted(scores), labels, classes=len(label_space), epsilon=math.inf)
     risk = None
     calibration = model.calibration
-    if calibration is not None:  # it was fitted to these rows, so they cannot test it
+    if calibration is None:
+        counts = count()
+    else:  # it was fitted to these rows, so they cannot test it
         calibration = calibration.naming_the_event(parameters.classes)
+        counts = count(scores=scores[:, calibration.case], case=calibration.case)
         case = parameters.classes[calibration.case]
-        risk = figures_of(
-            scores[:, calibration.case],
-            labels == calibration.case,
-            case=case,
-            threshold=calibration.threshold,
-            calibrated=False,
-        )
-    label_space = public.reading.label_space
-    predicted = model.predicted(scores)
-    verdict = verdict_of(predicted, labels, label_space=label_space, flip=0, risk=risk, source=public.source)
+        risk = figures_of(counts, case=case, threshold=calibration.threshold, calibrated=False)
+    verdict = verdict_of(counts, label_space=label_space, flip=0, risk=risk, source=public.source)
     if verdict.usefulness is Usefulness.USEFUL:
         remedies = []
     elif (rows := rows_to_be_sure(verdict)) is not None:

@@ -21,7 +21,8 @@ from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import Accuracy, ReportedLabel
 from p2p_labeldp.results.risk_figures import RiskFigures, RiskGroup
 from p2p_labeldp.results.saved_run import add_up
-from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, verdict_of
+from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict
+from tests.support.exact_counts import exact_verdict
 
 MASKED = MaskedCounts.calibrated(num_classes=2, epsilon=1.0, tolerated_loss=0.05, colluding_share=0.05)
 WITH_BASELINES = Accuracy(private=0.9, non_private=0.95, majority=0.6, held_out=50)
@@ -334,7 +335,7 @@ def test_a_missing_number_of_held_out_rows_gives_no_interval():
 
 def test_the_page_and_the_terminal_have_the_same_interval():
     labels, space = np.arange(114) % 2, LabelSpace(classes=("a", "b"))
-    verdict = verdict_of(labels ^ (np.arange(114) < 3), labels, label_space=space, commonest=0, flip=0.0)
+    verdict = exact_verdict(labels ^ (np.arange(114) < 3), labels, label_space=space, flip=0.0)
     assert figures.interval(111 / 114, 114) == verdict.interval == pytest.approx((0.9254, 0.9910), abs=1e-4)
 
 
