@@ -122,7 +122,7 @@ def crash(container: str, *, watched: str, in_round: int, copy_state: Path | Non
 def run(folder: Path, passed: list[str]) -> tuple[dict[str, str], Capture, dict[str, int]]:
     """Runs the four commands. Returns the log of each service, the traffic, and how often each was restarted."""
     table, file = str(folder / "patients.csv"), folder / "run" / "compose.yaml"
-    settings = "--label", "ill", "--set", "updates.central_epsilon=2", *passed
+    settings = "--label", "ill", "--set", "updates.central_epsilon=2", "--set", "data.test_share=0.2", *passed
     print(output_of(*PROGRAM, "deploy", "compose", table, *settings, "--out", str(file.parent)))
     document, compose = yaml.safe_load(file.read_text(encoding="utf-8")), [*compose_program(), "--file", str(file)]
     names = {service: f"{document['name']}-{service}-1" for service in document["services"]}

@@ -39,6 +39,7 @@ def trial(table: Path, label: str) -> tuple[float, float, float, float, bool]:
     with tempfile.TemporaryDirectory() as folder:
         os.environ["XDG_STATE_HOME"], out = folder, Path(folder) / "run"
         command = ["federate", str(table), "--label", label, "--engine", "population", "--out", str(out)]
+        command += ["--set", "data.test_share=0.2"]
         before, began = os.times(), time.monotonic()
         subprocess.run([sys.executable, "-m", "p2p_labeldp", *command], check=True, capture_output=True)
         elapsed, after = time.monotonic() - began, os.times()

@@ -39,7 +39,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import federate, load_model
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> federate(X=X, y=y, settings={"updates.rounds": 5}).save("saved-run")
+        >>> federate(X[100:], y[100:], public=(X[:100], y[:100]), settings={"updates.rounds": 5}).save("saved-run")
         >>> load_model("saved-run").predict_proba(X[:3]).shape
         (3, 2)
     """
@@ -152,7 +152,7 @@ def load_model(directory: str | Path) -> SavedClassifier:
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import federate, load_model
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> federate(X=X, y=y, settings={"updates.rounds": 5}).save("my-run")
+        >>> federate(X[100:], y[100:], public=(X[:100], y[:100]), settings={"updates.rounds": 5}).save("my-run")
         >>> load_model("my-run").classes_
         array([0, 1])
     """

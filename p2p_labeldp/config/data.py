@@ -67,7 +67,8 @@ class Data(Section, frozen=True, kw_only=True):
     docs/guide/tables.md#held-out-rows. A larger fraction makes the test more exact, but leaves fewer rows for training.
     The image sets ignore this key, because they come with their own test rows.
 
-    In private updates, their features are not protected either.
+    In private updates, these rows get no protection at all. So without a seed the default does not apply to your own
+    table, and giving this key says that its people have agreed; see docs/optional/updates.md#which-rows-are-protected.
     """
 
     verify: Annotated[bool, Truth()] = True

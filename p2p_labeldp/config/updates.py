@@ -100,5 +100,5 @@ class Updates(Section, frozen=True, kw_only=True):
     it runs only on the engines ``population`` and ``virtual``."""
 
     public_table: Annotated[str | None, Text()] = None
-    """Path of a table that needs no protection, and takes the place of the held-out rows; see
+    """Path of a table that needs no protection. It gives the categories and scales, so that no row is held out; see
     docs/optional/updates.md#which-rows-are-protected."""

@@ -33,7 +33,17 @@ def _without_the_library(monkeypatch, tmp_path):
     "command",
     [
         ["federate", "--engine", "population", "--out", "out"],
-        ["deploy", "compose", TABLE, "--label", "outcome", "--set", "updates.central_epsilon=2", "--out", "out"],
+        [
+            "deploy",
+            "compose",
+            TABLE,
+            "--label",
+            "outcome",
+            "--set=updates.central_epsilon=2",
+            "--set=data.test_share=0.2",
+            "--out",
+            "out",
+        ],
         ["verify", TABLE.with_name("updates")],
     ],
     ids=lambda command: command[0],

@@ -92,7 +92,7 @@ def test_classes_apply_to_the_table_of_a_configuration(configured):
         ("simulate", {}),
         ("compare", {"trials": 2}),
         ("measure", {"sizes": [8], **QUICK}),
-        ("federate", {"settings": {"updates.rounds": 1}}),
+        ("federate", {"settings": {"updates.rounds": 1, "data.test_share": 0.2}}),
         ("run", {}),
     ],
 )

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.medium
 
 STORED = Path(__file__).parents[1] / "compatibility"
 TABLE = "t.csv --label outcome --engine population"
-FEDERATE = "federate --set updates.rounds=1"
+FEDERATE = "federate --set updates.rounds=1 --set data.test_share=0.2"
 ADDS_UP = "epsilon adds up"
 
 

@@ -101,7 +101,11 @@ OVERRIDES = ["data.label=smoker", "data.leave_out=height"]
     "release",
     [
         lambda: simulate("mine.toml", settings=SETTINGS).reading.features,
-        lambda: federate("mine.toml", settings={**SETTINGS, "updates.rounds": 1}).run.model.reading.features,
+        lambda: (
+            federate(
+                "mine.toml", settings={**SETTINGS, "updates.rounds": 1, "data.test_share": 0.2}
+            ).run.model.reading.features
+        ),
         lambda: run(load("mine.toml", OVERRIDES), engine="population", seed=None).reading.features,
     ],
 )

@@ -143,7 +143,7 @@ def test_python_keeps_every_value_of_a_saved_run():
 
 
 def test_private_updates_never_become_a_private_round_of_labels(frame):
-    federate("t.csv", label="ill", settings={"updates.rounds": 1}).save("hidden")
+    federate("t.csv", label="ill", settings={"updates.rounds": 1, "data.test_share": 0.2}).save("hidden")
     Path("copy.json").write_text(Path("hidden/config.json").read_text())
     for call in (
         lambda: simulate("copy.json"),
@@ -179,8 +179,9 @@ def test_private_updates_refuse_to_pass_over_given_flips(updates):
 
 def updates_of(text, warning, **arguments):
     """Returns the settings of the private updates that a file gives, after the expected warning."""
+    settings = {"data.test_share": 0.2, **arguments.pop("settings", {})}
     with pytest.warns(UserWarning, match=warning):
-        federate(own_file(f"{text}\n[updates]\nrounds = 2"), **arguments).save("out")
+        federate(own_file(f"{text}\n[updates]\nrounds = 2"), settings=settings, **arguments).save("out")
     return load("out").updates
 
 

@@ -89,6 +89,7 @@ EXCEPTIONS = {
     "it is chosen by the command or function that was called": [
         ("config.repeats.", "--csv --seed --set data.csv data.label", ANYONE),
         ("config.conflicts.", "--set", ANYONE),
+        ("optional.updates.consent._refusal", "--public-table public=", DEPLOYING),
         ("config.lost_values.", "--set epsilon= flip=", ANYONE),
         ("experiment.repeat_check._other_table", "--csv --seed", ANYONE),
         ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "run()"),

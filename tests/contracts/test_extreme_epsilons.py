@@ -41,7 +41,7 @@ TABLE = "t.csv --label y --classes 0,1"
 RUN = f"run {TABLE} --engine population --quiet --out run"
 VIRTUAL = f"run {TABLE} --engine virtual --quiet --out run"
 MALICIOUS = f"{VIRTUAL} --set exchange.adversary=malicious"
-UPDATES = f"federate {TABLE} --engine virtual --quiet --out run --set updates.rounds=2"
+UPDATES = f"federate {TABLE} --engine virtual --quiet --out run --set updates.rounds=2 --set data.test_share=0.2"
 FEDERATED = "account federated --population 1000 --sampling 0.1 --rounds 5 --dimension 10"
 AUDIT = "audit --cluster-size 8 --trials 20 --steps 0 --quiet"
 CHECK = "manifest check round.manifest --learner {learner} --size 20"
@@ -216,7 +216,9 @@ CALLS = {
     "measure(epsilon)": lambda e: package.measure(X=X, y=Y, sizes=[8], trials=20, steps=0, epsilon=e),
     "compare(epsilon)": lambda e: package.compare(X=X, y=THREE, trials=2, epsilon=e, seed=0),
     "compare(epsilons)": lambda e: package.compare(X=X, y=Y, trials=2, epsilons=[e, 1], seed=0),
-    "federate(epsilon)": lambda e: package.federate(X=X, y=Y, epsilon=e, settings={"updates.rounds": 2}),
+    "federate(epsilon)": lambda e: package.federate(
+        X=X, y=Y, epsilon=e, settings={"updates.rounds": 2, "data.test_share": 0.2}
+    ),
     "open_round(epsilon)": lambda e: round_of_three(e, max_epsilon=math.inf),
     "take_part(max_epsilon)": lambda e: round_of_three(max_epsilon=e),
     "take_part(max_local_epsilon)": lambda e: round_of_three(max_local_epsilon=e),

@@ -106,6 +106,7 @@ ROUND = {"classes": [0, 1], "epsilon": 0.7, "clusters": 2, "minimum_size": 20, "
 CLUSTER = {"cluster_size": 20, "delta": 0.01, "num_classes": 2, "tolerated_loss": 0.35, "rule": "curious"}
 OWN = File("./own.toml")
 TABLE = {"data.csv": File("täble🙂.csv"), "data.label": "y", "data.classes": ["0", "1"], "updates.rounds": 1}
+TABLE |= {"data.test_share": 0.2}
 SMALL = {"trials": 20, "steps": 0, "seed": 1, "confidence": 0.9}
 CALLS = {
     "LabelDPClassifier": lambda given: (

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 
 LIMIT = 60_000
 LONG_NAME = "ill" * 60
-UPDATES = ("--set=updates.central_epsilon=2", f"--classes={LONG_NAME},well")
+UPDATES = ("--set=updates.central_epsilon=2", "--set=data.test_share=0.2", f"--classes={LONG_NAME},well")
 
 
 @pytest.fixture

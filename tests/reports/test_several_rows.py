@@ -34,9 +34,9 @@ def rows(tmp_path, monkeypatch):
     "command",
     [
         ["run", *TABLE, "--engine=population"],
-        ["federate", *TABLE, "--engine=population"],
+        ["federate", *TABLE, "--engine=population", "--set=data.test_share=0.2"],
         ["deploy", "compose", *TABLE],
-        ["deploy", "compose", *TABLE, "--set=updates.rounds=20"],
+        ["deploy", "compose", *TABLE, "--set=updates.rounds=20", "--set=data.test_share=0.2"],
     ],
     ids=" ".join,
 )

@@ -56,7 +56,7 @@ class FederatedModel(Tabular, ResultWithModel):
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import FederatedModel, federate
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> model = federate(X=X, y=y, settings={"updates.rounds": 5})
+        >>> model = federate(X[100:], y[100:], public=(X[:100], y[:100]), settings={"updates.rounds": 5})
         >>> model.predict_proba(X[:3]).shape
         (3, 2)
         >>> model.save("private-model")  # a new directory, for the commands predict, verify and report

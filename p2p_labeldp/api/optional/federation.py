@@ -23,6 +23,7 @@ from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, check_number, renaming_field, warn_caller
 from p2p_labeldp.optional.updates import (
     conclusion,
+    consent,
     experiment,
     given_rows,
     masking,
@@ -92,9 +93,10 @@ def federate(
     from their own row and randomize it before they send it.
 
     Training needs some public knowledge: the classes, the categories, the scales of the features, and rows to test the
-    model on. Unless you give ``public``, a fifth of your rows is held out for this, and **these rows are not
-    protected**. Which rows they are depends on their positions and on a stored secret, so give the rows in the same
-    order each time.
+    model on. Give ``public`` rows for this. Or, if the people in your table have agreed, give the setting
+    ``data.test_share``: that share of your rows is then held out, and **these rows are not protected**. Which rows they
+    are depends on their positions and on a stored secret, so give the rows in the same order each time. With a seed no
+    row is protected, and a fifth is held out by default.
 
     Args:
         X: Your own features, as numbers of shape (n, d) or as a data frame. Without ``y``, the first argument is taken
@@ -118,13 +120,13 @@ def federate(
         has baselines from all rows.
 
     Raises:
-        ConfigurationError: A value is out of range, or a key is unknown.
+        ConfigurationError: A value is out of range, a key is unknown, or no rows are named as public.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import federate
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> model = federate(X, y, settings={"updates.rounds": 5})
+        >>> model = federate(X[100:], y[100:], public=(X[:100], y[:100]), settings={"updates.rounds": 5})
         >>> model.predict(X[:3]).shape
         (3,)
     """
@@ -154,6 +156,8 @@ def federate(
     resolved = resolved._replace(seed=seed)
     check_keys(resolved, Use("federate", "updates", engine))
     if X is not None:
+        if public is None:
+            consent.require(resolved, is_file=False)
         share = table_split.share_of(config, has_public=public is not None)
         keep = kept_in(X, resolved)
         own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed, keep=keep)

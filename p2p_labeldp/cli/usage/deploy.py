@@ -22,7 +22,8 @@ A table is read as by `run`. The learner gets its clusters, classes and how its 
 A fifth of the rows gets no peer. They are written to held-out.csv, on which `predict` tests the model.
 
 If the configuration or --set has a key of `updates`, the containers run private updates, which keep the features
-private too. A table and --epsilon are then read as by `federate`, and the learner gets the held-out rows only.
+private too. A table and --epsilon are then read as by `federate`, and the learner gets only the rows that you name as
+public, with updates.public_table or data.test_share.
 
 Examples:
 

@@ -22,10 +22,10 @@ Every peer holds one example and decides at random in each round whether it take
 the model, privatises the update's direction and norm, and sends it encrypted. The learner shrinks large updates, adds
 them up, divides by the expected number of updates, adds Gaussian noise and changes the model.
 
-With a table of your own, features and labels are both protected, and there is no seed unless you give one. A fifth of
-the rows is held out and not protected: classes, categories, scales and the verdict come from these rows alone, or from
---public-table. The number of rounds and the step are chosen from the size of the table. --out saves the model for
-`predict`, `verify` and `report`.
+With a table of your own, features and labels are both protected, and there is no seed unless you give one. Classes,
+categories, scales and the verdict come from rows that are not protected, which you must name: give --public-table, or
+if the people in your table have agreed, hold some of them out with --set data.test_share=0.2. The number of rounds and
+the step are chosen from the size of the table. --out saves the model for `predict`, `verify` and `report`.
 
 By default each peer is a process. The other engines run the same rounds in memory or as arrays; the same seed gives the
 same model. Without --engine, a table with too many rows for processes runs on another engine, and a note says so.
@@ -42,7 +42,7 @@ Examples:
 
 \b
     p2p-labeldp federate
-    p2p-labeldp federate patients.csv --label diagnosis --engine population --out runs/private
+    p2p-labeldp federate patients.csv --label diagnosis --public-table published.csv --out runs/private
     p2p-labeldp federate updates --engine population --json
     p2p-labeldp federate digits --engine virtual --peers 200 --set updates.central_epsilon=8
     p2p-labeldp federate --engine population --set updates.sigma=0.05
@@ -55,7 +55,7 @@ DEFAULT = "updates"
 class _TableOptions(data_source.TableOptions):
     label: Annotated[str | None, typer.Option(metavar="COLUMN", help="The column that the model predicts.")]
     classes: Annotated[
-        str | None, typer.Option(metavar="A,B", help="Label classes. Default: those of the held-out rows.")
+        str | None, typer.Option(metavar="A,B", help="Label classes. Default: those of the public rows.")
     ]
     epsilon: Annotated[
         float | None, typer.Option(metavar="E", help="Target of the central epsilon. Default: as configured, or 2.")
@@ -105,7 +105,7 @@ class FederateOptions(Options):
     table: _TableOptions
     settings: _FederateSettings
     public_table: Annotated[
-        str | None, typer.Option(metavar="FILE", help="A table that needs no protection, in place of held-out rows.")
+        str | None, typer.Option(metavar="FILE", help="A table that needs no protection, with the same columns.")
     ] = None
     out: Annotated[
         str | None, typer.Option(metavar="DIR", help="Save model, guarantee and result in a new or empty directory.")

@@ -12,6 +12,7 @@
 - ``learner``, ``peer``: set up the parties on real hosts; ``deployed_learner`` leads a real run, and saves its result
 - ``public_run``: all that this learner needs; ``signed_run`` compares it with the manifest that it has already signed
 - ``table_split``, ``given_rows``: divide a user's table or arrays into ``public_rows`` and protected rows
+- ``consent``: refuses a private release until its user has said which rows may be public
 - ``table_comparison``: shows which cells of a table a public one would not match
 - ``table_settings``: settings for a table, from its numbers of rows and features; ``given_limits`` bounds them
 - ``result``: accuracy and guarantees of a seeded run on a built-in data set

@@ -21,7 +21,15 @@ from p2p_labeldp.data.datasets.split import require_held_out
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.engines.processes import check_engine, fitting
 from p2p_labeldp.experiment import repeat_check
-from p2p_labeldp.optional.updates import given_limits, guarantees, masking, run_parameters, table_settings, table_split
+from p2p_labeldp.optional.updates import (
+    consent,
+    given_limits,
+    guarantees,
+    masking,
+    run_parameters,
+    table_settings,
+    table_split,
+)
 from p2p_labeldp.optional.updates.accounting.epsilon import (
     PeerLedger,
     PlannedRounds,
@@ -208,6 +216,8 @@ def prepare_resolved(
         table = table_split.of_config(settings, seed=resolved.seed)
         return len(table.split(settings.data.peers).train_labels), table.public.reading
 
+    if own is None:
+        consent.require(resolved)
     repeat_check.check_seed(resolved, read)
     if saved is not None and saved.origins and config.data.csv and resolved.has_other_data(read(config)[0]):
         for name in table_settings.NAMES:

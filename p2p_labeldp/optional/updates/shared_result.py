@@ -65,7 +65,8 @@ class SharedResult(msgspec.Struct, frozen=True, kw_only=True):
         >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import federate
         >>> X, y = load_breast_cancer(return_X_y=True)
-        >>> result = federate(X=X, y=y, settings={"updates.rounds": 5, "updates.central_epsilon": 2}).result
+        >>> settings = {"updates.rounds": 5, "updates.central_epsilon": 2}
+        >>> result = federate(X[100:], y[100:], public=(X[:100], y[:100]), settings=settings).result
         >>> result.rounds, round(result.central.epsilon, 1)
         (5, 2.0)
     """

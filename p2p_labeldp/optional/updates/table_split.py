@@ -122,8 +122,8 @@ def share_of(config: Config, *, has_public: bool) -> float:
         )
     if not has_public and share == 0:
         raise ConfigurationError(
-            "0 given, but classes, categories and scales must come from unprotected rows; hold some out, or name a"
-            f" public table with {PUBLIC_TABLE}",
+            "0 given, but classes, categories and scales must come from unprotected rows; name a public table with"
+            f" {PUBLIC_TABLE}, or hold out rows whose people have agreed",
             field=field,
         )
     return 0.0 if has_public else share

@@ -10,7 +10,7 @@ from p2p_labeldp import FederatedModel, federate, load
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 
-QUICK = {"updates.rounds": 3, "updates.sampling_rate": 1}
+QUICK = {"updates.rounds": 3, "updates.sampling_rate": 1, "data.test_share": 0.2}
 CLEAR = QUICK | {"updates.central_epsilon": 20, "updates.epsilon_direction": 20, "updates.epsilon_magnitude": 10}
 X = np.random.default_rng(0).normal(size=(600, 3)) * [1, 100, 0.01] + [0, 1000, 0]
 Y = np.where(X[:, 1] > 1000, 7, 3)
@@ -83,7 +83,7 @@ def test_a_frame_is_read_by_name_and_the_commands_read_the_saved_model(tmp_path,
 )
 def test_bad_input(arguments, complaint):
     with pytest.raises(ConfigurationError, match=complaint):
-        federate(**arguments)
+        federate(**{"settings": QUICK, **arguments})
 
 
 @pytest.mark.medium

@@ -261,8 +261,8 @@ def test_one_seed_gives_one_model_on_all_engines_and_a_learner_process_signs(cap
         ("federate t.csv --label outcome --epsilon 0", "--epsilon: 0.0 given"),
         ("federate t.csv --label outcome --public-table no.csv", "--public-table: 'no.csv' can't be read"),
         ("federate t.csv --label outcome --set mechanism.target_epsilon=1", "mechanism.target_epsilon: 1.0 given"),
-        ("federate t.csv --label outcome --set updates.masked=true", "updates.masked: is only simulated"),
-        ("federate t.csv --label outcome --set data.peers=241", "data.peers: 241 given; 2 to 240"),
+        ("federate t.csv --label outcome --seed 1 --set updates.masked=true", "updates.masked: is only simulated"),
+        ("federate t.csv --label outcome --seed 1 --set data.peers=241", "data.peers: 241 given; 2 to 240"),
         ("federate t.csv --label outcome --out .", "--out: '.' is not empty"),
         ("federate masked-updates --out run", "updates.masked: is only simulated"),
         ("federate --public-table t.csv", "--public-table: 't.csv' given, but it has no effect"),
@@ -286,9 +286,10 @@ def test_options_for_rounds_of_labels_are_refused(capsys):
 
 @pytest.mark.slow
 def test_the_central_epsilon_names_what_it_compares_with_the_figure_for_a_changed_row_beside_it(capsys):
-    assert main(["federate", "t.csv", "--label=outcome", "--engine=population", "--out=run"]) == 0
+    table = ["t.csv", "--label=outcome", "--set=data.test_share=0.2"]
+    assert main(["federate", *table, "--engine=population", "--out=run"]) == 0
     assert main(["verify", "run"]) == main(["report", "run"]) == 0
-    assert main(["deploy", "compose", "t.csv", "--label=outcome", "--set=updates.rounds=20", "--out=deployed"]) == 0
+    assert main(["deploy", "compose", *table, "--set=updates.rounds=20", "--out=deployed"]) == 0
     said = "".join(capsys.readouterr())
     for text, count in ((said, 3), (Path("run/report.html").read_text(encoding="utf-8"), 1)):
         assert len(re.findall(r"(?s)1\.998.{0,400}?missing row.*?changed row.*? 2\.94\d", text)) == count

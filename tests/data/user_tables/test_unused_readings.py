@@ -62,7 +62,7 @@ def test_a_reading_that_applies_gets_none_even_if_repeated(capsys, read):
         "run t.csv --label ill --engine population --quiet",
         "manifest create t.csv --classes no,yes --key k --out m",
         "look t.csv --label ill --public-table public.csv",
-        "federate t.csv --label ill --engine population --set updates.rounds=1 --quiet",
+        "federate t.csv --label ill --engine population --set updates.rounds=1 --set data.test_share=0.2 --quiet",
     ],
 )
 def test_every_command_says_that_no_value_is_common(capsys, line):

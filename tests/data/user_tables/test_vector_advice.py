@@ -26,7 +26,7 @@ CALLS = {
     "simulate": lambda X: simulate(X=X, y=Y),
     "release_labels": lambda X: release_labels(X, Y),
     "classifier": lambda X: LabelDPClassifier().fit(X, Y),
-    "federate": lambda X: federate(X=X, y=Y),
+    "federate": lambda X: federate(X=X, y=Y, settings={"data.test_share": 0.2}),
 }
 REFUSAL = (ConfigurationError, TypeError, ValueError)
 

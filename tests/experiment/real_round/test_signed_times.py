@@ -13,6 +13,7 @@ from support.network.free_ports import free_ports
 from p2p_labeldp import ConfigurationError, open_round
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import kmeans_clusters
+from p2p_labeldp.optional.updates import consent
 from p2p_labeldp.runtime.sockets.host import Host
 
 pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -143,7 +144,18 @@ def test_a_time_of_private_updates_that_is_no_longer_set_stays(learner):
 
 def test_a_learner_that_holds_rows_out_is_told_which_file_it_lacks(learner, monkeypatch, tmp_path):
     np.savetxt("rows.csv", np.c_[X, np.arange(120) % 2], fmt="%g", delimiter=",", header="a,b,c,y", comments="")
-    Path("run.toml").write_text('[data]\ncsv = "rows.csv"\nlabel = "y"\n[updates]\nrounds = 2\n')
+    Path("run.toml").write_text('[data]\ncsv = "rows.csv"\nlabel = "y"\ntest_share = 0.2\n[updates]\nrounds = 2\n')
     assert learner("run.toml")[0] == STOPPED
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "elsewhere"))
     assert "if the table is the same, copy row-order.secret" in learner("run.toml")[1]
+
+
+def test_a_run_that_an_earlier_version_began_with_the_default_share_is_resumed(learner):
+    np.savetxt("rows.csv", np.c_[X, np.arange(120) % 2], fmt="%g", delimiter=",", header="a,b,c,y", comments="")
+    Path("run.toml").write_text('[data]\ncsv = "rows.csv"\nlabel = "y"\n[updates]\nrounds = 2\n')
+    assert "data.test_share: missing" in learner("run.toml")[1]
+    with pytest.MonkeyPatch.context() as earlier_version:
+        earlier_version.setattr(consent, "require", lambda resolved: None)
+        assert learner("run.toml")[0] == STOPPED
+    status, messages = learner("run.toml")
+    assert (status, "it resumes its run" in messages) == (STOPPED, True), messages

@@ -189,7 +189,8 @@ def test_a_held_out_cell_does_show():
 @pytest.mark.parametrize("as_frame", [False, True], ids=["array", "frame"])
 def test_a_cell_of_rows_that_a_program_gives(as_frame):
     pandas = pytest.importorskip("pandas")
-    row, quick = min(protected_positions()), {"updates.rounds": 3, "updates.sampling_rate": 1}
+    row = min(protected_positions())
+    quick = {"updates.rounds": 3, "updates.sampling_rate": 1, "data.test_share": 0.2}
 
     def public_part(column=None, value=None):
         table = [[int(one[1]), float(one[2]), int(one[6] == "ill")] for one in patient_table.rows(ROWS)]

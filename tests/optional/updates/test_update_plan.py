@@ -18,7 +18,18 @@ from p2p_labeldp.randomness import Secret
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant")
 
-TABLE = ["t.csv", "--label", "ill", "--set", "updates.rounds=20", "--shards", "2", "--out", "run"]
+TABLE = [
+    "t.csv",
+    "--label",
+    "ill",
+    "--set",
+    "updates.rounds=20",
+    "--set=data.test_share=0.2",
+    "--shards",
+    "2",
+    "--out",
+    "run",
+]
 
 
 @pytest.fixture(autouse=True)

@@ -5,8 +5,8 @@ import io
 
 import numpy as np
 
-QUICK = ["--set=updates.rounds=3", "--set=updates.sampling_rate=1"]
-"""Without sampling, the accountant needs no search."""
+QUICK = ["--set=updates.rounds=3", "--set=updates.sampling_rate=1", "--set=data.test_share=0.2"]
+"""Without sampling, the accountant needs no search. A fifth of the rows is named as public."""
 NAMES = ["no.", "age", "weight", "sex", "ward", "dose", "outcome"]
 _DOSE = NAMES.index("dose")
 _MOST_GAPS = 12

@@ -19,6 +19,7 @@ from p2p_labeldp.cli import app
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.deployment import build_context
+from p2p_labeldp.optional.updates import consent
 from p2p_labeldp.optional.updates.accounting import epsilon
 from support import computer
 
@@ -71,6 +72,8 @@ def entered():
         patch.setattr(progress, "SECONDS_UNNOTICED", 600.0)
         computer.pretend(patch)
         _save_time(patch)
+        # Or the calls of private updates would hardly get to their settings. test_consent.py has its routes.
+        patch.setattr(consent, "require", lambda *arguments, **named: None)
         people().to_csv("people.csv", index=False)
         people(rows=200, seed=2).to_csv("others.csv", index=False)
         variables()["features"].to_csv("features.csv", index=False)

@@ -58,7 +58,7 @@ AT_ONCE = 4  # cases that leave the nodes alone
 
 TABLE_ROWS = 75  # `deploy` makes 60 peers of them, in eight shards
 TABLE = "../patients.csv --label diagnosis"
-UPDATES = f"{TABLE} --set updates.central_epsilon=2"
+UPDATES = f"{TABLE} --set updates.central_epsilon=2 --set data.test_share=0.2"
 SMALL = "breast-cancer --peers 24 --shards 2 --clusters 1"
 SPREAD = "breast-cancer --peers 40 --shards 8"
 

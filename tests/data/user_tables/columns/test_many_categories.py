@@ -150,7 +150,7 @@ def test_no_saved_file_has_a_rare_value_and_predict_scores_an_unseen_one(capsys)
 @pytest.mark.parametrize("command", ["run", "federate"])
 def test_the_advice_for_a_poor_model_names_the_column(capsys, command):
     written(CELLS * 2)
-    rounds = ["--set", "updates.rounds=1"] if command == "federate" else []
+    rounds = ["--set=updates.rounds=1", "--set=data.test_share=0.2"] if command == "federate" else []
     assert main([command, "t.csv", "--label", "ill", "--engine", "population", *rounds]) == 0
     output = capsys.readouterr()
     assert "--keep town uses the common ones" in output.out.partition("What would help")[2]

@@ -126,7 +126,7 @@ def test_a_centre_that_is_one_row_gets_a_note():
     "command",
     [
         "deploy compose t.csv --label ill",
-        "deploy compose t.csv --label ill --set updates.rounds=2",
+        "deploy compose t.csv --label ill --set updates.rounds=2 --set data.test_share=0.2",
         "manifest create by-hand --set data.csv=t.csv --set data.label=ill --key k",
     ],
 )

@@ -19,6 +19,7 @@ pytestmark = pytest.mark.processes
 
 SEED = 7
 SETTINGS = ["updates.rounds=8", "updates.round_seconds=300", "updates.poll_seconds=0.25", "data.peers=12"]
+SETTINGS += ["data.test_share=0.2"]
 # With sampling, each start of the learner searches for its noise for seconds. At the usual depth, test_launcher.py
 # compares the models of sampled peers in real processes, also with a learner that is killed.
 SETTINGS += depth.choose(usual=["updates.sampling_rate=1"], full=[])
