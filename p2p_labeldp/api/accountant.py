@@ -16,7 +16,7 @@ import numpy.typing as npt
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import library, planning, targets
 from p2p_labeldp.accounting.ledger import dp_events, sum_of_releases
-from p2p_labeldp.accounting.ledger.history import AnyRelease, History, Subset
+from p2p_labeldp.accounting.ledger.history import AnyRelease, History, Period
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import (
     EVERYBODY,
@@ -60,7 +60,8 @@ class Accountant:
     Neighbouring data sets differ in one label. Each adversary has an account of its own, chosen by ``view``:
     ``learner`` (alone), ``learner+1`` (with one member; other numbers are possible), ``learner+all`` (with all members)
     and ``models`` (sees published models only). All releases count as releases of the same labels unless ``peers`` says
-    whose labels they are. With ``peers``, each label is charged only for the releases that include it.
+    whose labels they are. With ``peers``, each label is charged only for the releases that include it. An id is a
+    whole number, a text or a tuple of these, and ids are compared by value, so 7, 7.0 and "007" are the same person.
 
     An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. Another process
     can only get a copy. The original would miss what that copy records, so recording there raises ``PrivacyError``.
@@ -297,12 +298,9 @@ class Accountant:
         """``exact`` if epsilon against the learner is exact, else ``bound``; ``claimed`` with a user's mechanism."""
         if _claims(self.parts):
             return "claimed"
-        accounts = self._history.worst_counts
-        for account in accounts:
-            is_exact = account.total() <= 1 and all(release.is_exact(LEARNER) for release in account)
-            if not is_exact:
-                return "bound"
-        return "exact"
+        history = self._history
+        is_exact = history.most_releases <= 1 and all(release.is_exact(LEARNER) for release in history.largest_counts)
+        return "exact" if is_exact else "bound"
 
     def frame(self) -> pd.DataFrame:
         """Returns a data frame with a row for each release: what it was, and its own epsilon against the learner."""
@@ -346,12 +344,15 @@ class Accountant:
 
     def to_json(self) -> str:
         """Returns the releases and the budget, without any label or peer id."""
+        history = self._history
+        *earlier, last = history.periods or [((),)]
         saved = SavedAccount(
             version=__version__,
-            releases=self.parts,
-            together=tuple(sorted(self._history.subsets)),
+            releases=history.releases,
+            together=last,
             seeded=self._seeded,
             budget=self._budget,
+            earlier=tuple(earlier),
         )
         return saved.to_json()
 
@@ -359,11 +360,12 @@ class Accountant:
     def from_json(cls, text: str | bytes) -> Accountant:
         """Restores an account that ``to_json`` saved.
 
-        Peer ids are not saved, so later releases are charged to all earlier labels.
+        Peer ids are not saved, because anybody with the text could then test who took part. So each later release is
+        charged to the worst of the earlier labels, even if it is about other people.
         """
         saved = SavedAccount.from_json(text)
         accountant = cls(budget=saved.budget)
-        accountant._history = History(releases=saved.releases, unnamed=saved.together)
+        accountant._history = History.restored(saved.releases, (*saved.earlier, saved.together))
         accountant._seeded = saved.seeded
         return accountant
 
@@ -371,7 +373,7 @@ class Accountant:
         if not self.parts:
             return "Accountant: nothing was released"
         count = len(self.parts)
-        most = max(map(len, self._history.subsets))
+        most = self._history.most_releases
         text = f"Accountant: {counted(count, 'release')}"
         if most < count:
             text += f", each label in at most {most}"
@@ -415,7 +417,7 @@ class Accountant:
             )
         with self._lock:
             history = changed(self._history)
-            if self._is_total_wanted and not library.is_installed() and max(map(len, history.subsets)) > 1:
+            if self._is_total_wanted and not library.is_installed() and history.most_releases > 1:
                 library.require()  # now, because its user would otherwise learn this only after the release
             if self._budget is not None:
                 largest, delta = self._budget
@@ -487,12 +489,14 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
     """Version of the package that wrote it."""
     releases: tuple[AnyRelease, ...]
     """All releases, oldest first."""
-    together: tuple[Subset, ...]
+    together: Period
     """Sets of releases that contain the same label, as indices into ``releases``."""
     seeded: bool
     """Whether random values of a release came from a known seed."""
     budget: tuple[float, float] | None = None
     """Largest epsilon, and its delta."""
+    earlier: tuple[Period, ...] = ()
+    """Like ``together``, for each earlier period. A label can be in one set of each."""
 
     def to_json(self) -> str:
         return msgspec.json.encode(self, enc_hook=lambda numpy_number: numpy_number.item()).decode()
@@ -504,8 +508,9 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
             saved = msgspec.json.decode(text, type=cls)
         except (msgspec.MsgspecError, LabelDPError) as exc:
             raise ConfigurationError(f"not the JSON of an Accountant: {exc}", field="text") from exc
-        counted = {index for subset in saved.together for index in subset}
-        if not saved.together or counted != set(range(len(saved.releases))):
+        periods = (*saved.earlier, saved.together)
+        counted = {index for period in periods for subset in period for index in subset}
+        if not all(periods) or counted != set(range(len(saved.releases))):
             raise ConfigurationError(
                 "not the JSON of an Accountant: its list of releases does not match its field 'together'", field="text"
             )

@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
-import reprlib
+import operator
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, reduce
 from typing import TypeAlias
 
 import msgspec
 
-from p2p_labeldp.accounting.ledger import sum_of_releases
+from p2p_labeldp.accounting.ledger import sum_of_releases, worst_label
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds
+from p2p_labeldp.accounting.ledger.peer_ids import check_peers
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, Release, UpdateRounds
+from p2p_labeldp.accounting.ledger.worst_label import Option
 from p2p_labeldp.accounting.ranges import usual_delta
-from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+from p2p_labeldp.errors import UnsupportedComposition
 
 AnyRelease: TypeAlias = LabelRounds | MaskedSums | NoisySteps | PureRelease | UpdateRounds
 Subset: TypeAlias = tuple[int, ...]
 """Indices of releases in a history."""
+Period: TypeAlias = tuple[Subset, ...]
+"""Releases between which it is known who shares a label: each label is in the releases of at most one subset."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
@@ -28,21 +32,37 @@ class History:
 
     Args:
         releases: All releases, in their order.
-        unnamed: Tuples of indices into ``releases``, for releases recorded without peer ids. Any peer's label can be in
-            all releases of one tuple.
+        unnamed: The releases without peer ids, which were either not given or not saved. Any peer's label can be in one
+            subset of each period.
         of_peer: For each peer id, the indices of the further releases that contain this peer's label.
     """
 
     releases: tuple[AnyRelease, ...] = ()
-    unnamed: tuple[Subset, ...] = ((),)
+    unnamed: tuple[Period, ...] = ()
     of_peer: Mapping[Hashable, Subset] = field(default_factory=dict)
+
+    @classmethod
+    def restored(cls, releases: tuple[AnyRelease, ...], periods: Iterable[Period]) -> History:
+        """Returns the history of a saved account, without the subsets that cost exactly as much as another one.
+
+        A stored file can have millions of those, because it can list every combination of its periods.
+        """
+        numbers: dict[Release, int] = {}
+        kinds = [numbers.setdefault(kind, len(numbers)) for kind in sum_of_releases.kinds(releases)]
+        if (last := _last_rounds(releases)) is not None:
+            kinds[last] = len(numbers)  # it can still get more rounds, and would then differ from its kind
+        unnamed = tuple(_without_repeats(period, kinds) for period in periods if any(period))
+        return cls(releases=releases, unnamed=unnamed)
 
     def with_releases(self, more: Sequence[AnyRelease], peers: Iterable[Hashable] | None) -> History:
         """Adds releases of the labels of ``peers``, which must pass ``check_peers``, or of all labels."""
         releases = (*self.releases, *more)
         indices = tuple(range(len(self.releases), len(releases)))
         if peers is None:
-            return replace(self, releases=releases, unnamed=tuple(subset + indices for subset in self.unnamed))
+            earlier = self.unnamed
+            if earlier and len(earlier[-1]) == 1:  # these releases concern all labels too
+                earlier, indices = earlier[:-1], earlier[-1][0] + indices
+            return replace(self, releases=releases, unnamed=(*earlier, (indices,)))
         changed = {peer: self.of_peer.get(peer, ()) + indices for peer in check_peers(peers)}
         return replace(self, releases=releases, of_peer={**self.of_peer, **changed})
 
@@ -52,25 +72,26 @@ class History:
         Raises:
             UnsupportedComposition: There is no ``LabelRounds``, or the last one has other clusters or parameters.
         """
-        indices = [index for index, release in enumerate(self.releases) if isinstance(release, LabelRounds)]
-        last = self.releases[indices[-1]] if indices else None
+        index = _last_rounds(self.releases)
+        last = None if index is None else self.releases[index]
         if not isinstance(last, LabelRounds) or msgspec.structs.replace(_as_made(last), rounds=more.rounds) != more:
             before = "none was released before" if last is None else f"the last release was: {last.describe()}"
             raise UnsupportedComposition(
                 f"{more.describe()}: only flips of the same clusters can be reused, and {before}; leave out"
                 " fresh=False if the labels were flipped anew"
             )
+        assert index is not None
         releases = list(self.releases)
-        releases[indices[-1]] = msgspec.structs.replace(more, rounds=last.rounds + more.rounds)
+        releases[index] = msgspec.structs.replace(more, rounds=last.rounds + more.rounds)
         return replace(self, releases=tuple(releases))
 
     def epsilon(self, view: str, delta: float) -> float:
         """Returns epsilon at ``delta`` over all releases, for the label with the largest privacy loss."""
-        return max(sum_of_releases.epsilon(counts, view, delta) for counts in self.worst_counts)
+        return max(sum_of_releases.epsilon(counts, view, delta) for counts in self._worst_counts)
 
     def delta(self, view: str, epsilon: float) -> float:
         """Returns delta at ``epsilon`` over all releases, for the label with the largest privacy loss."""
-        return max(sum_of_releases.delta(counts, view, epsilon) for counts in self.worst_counts)
+        return max(sum_of_releases.delta(counts, view, epsilon) for counts in self._worst_counts)
 
     @property
     def default_delta(self) -> float | None:
@@ -79,51 +100,55 @@ class History:
         return usual_delta(min(sizes)) if min(sizes, default=1) > 1 else None
 
     @property
-    def subsets(self) -> set[Subset]:
-        """For each label, the indices of the releases that can contain it. Equal index tuples appear only once."""
-        own = set(self.of_peer.values()) or {()}
-        return {unnamed + subset for unnamed in self.unnamed for subset in own}
+    def periods(self) -> tuple[Period, ...]:
+        """The periods of ``unnamed``, and then that of the releases whose peer ids are known."""
+        return (*self.unnamed, tuple(sorted(set(self.of_peer.values())))) if self.of_peer else self.unnamed
 
-    @cached_property
-    def worst_counts(self) -> list[Counter[Release]]:
-        """Number of releases of each kind, for each label that could have the largest epsilon."""
-        kinds = sum_of_releases.kinds(self.releases)
-        counts = {frozenset(Counter(kinds[index] for index in subset).items()) for subset in self.subsets}
-        candidates: list[Counter[Release]] = [Counter(dict(count)) for count in counts]
-        return [candidate for candidate in candidates if not any(candidate < other for other in candidates)]
+    @property
+    def most_releases(self) -> int:
+        """Largest number of releases that can contain the same label."""
+        return sum(max(map(len, period)) for period in self.periods)
 
     @property
     def largest_counts(self) -> Counter[Release]:
         """For each kind of release, how many such releases contain the same label, at most."""
         largest: Counter[Release] = Counter()
-        for counts in self.worst_counts:
-            largest |= counts
+        for options in self._options:
+            largest.update(reduce(operator.or_, (Counter(dict(option)) for option in options)))
         return largest
 
+    @cached_property
+    def _worst_counts(self) -> list[Counter[Release]]:
+        """Number of releases of each kind, for each label that could have the largest epsilon."""
+        return worst_label.candidates(self._options)
 
-def check_peers(peers: Iterable[Hashable]) -> list[Hashable]:
-    """Checks that ``peers`` contains distinct peer ids, and returns them as a list.
+    @cached_property
+    def _options(self) -> list[list[Option]]:
+        """For each period, the number of releases of each kind in those subsets that could cost the most."""
+        kinds = sum_of_releases.kinds(self.releases)
+        return [
+            worst_label.largest(frozenset(Counter(kinds[index] for index in subset).items()) for subset in period)
+            for period in self.periods
+        ]
 
-    Raises:
-        ConfigurationError: There is no id, or an id is missing or repeated. Each would make epsilon too small.
-    """
-    try:
-        ids = [] if isinstance(peers, str | bytes) else list(peers)
-        counts = Counter(ids)
-        usable = bool(ids) and all(peer is not None and peer == peer for peer in counts)  # NaN differs from itself
-    except TypeError:
-        usable = False
-    if not usable:
-        description = " ".join(reprlib.repr(peers).split())
-        raise ConfigurationError(
-            f"{description} given; a list with a number or text for each label is needed", field="peers"
-        )
-    [(peer, times)] = counts.most_common(1)
-    if times > 1:
-        raise ConfigurationError(
-            f"{peer} given {times} times; the guarantee is for one label, so keep one row for each peer", field="peers"
-        )
-    return ids
+
+def _last_rounds(releases: Sequence[AnyRelease]) -> int | None:
+    """Returns the index of the last ``LabelRounds``, the only release that can still get more rounds."""
+    return max((index for index, release in enumerate(releases) if isinstance(release, LabelRounds)), default=None)
+
+
+def _without_repeats(period: Period, kinds: Sequence[int]) -> Period:
+    """Drops each subset that has as many releases of each kind as an earlier one, and no release of its own."""
+    kept = []
+    seen: set[tuple[int, ...]] = set()
+    counted: set[int] = set()
+    for subset in period:
+        counts = tuple(sorted(map(kinds.__getitem__, subset)))
+        if counts not in seen or not counted.issuperset(subset):
+            kept.append(subset)
+            seen.add(counts)
+            counted.update(subset)
+    return tuple(kept)
 
 
 def _as_made(release: LabelRounds) -> LabelRounds:

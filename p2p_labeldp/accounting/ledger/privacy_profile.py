@@ -179,18 +179,19 @@ def _lower_convex_envelope(profile: Floats) -> Floats:
     return lower
 
 
-def losses(profile: Floats) -> PrivacyLossDistribution:
+def losses(profile: Floats, *, negligible: float = _NEGLIGIBLE_DELTA) -> PrivacyLossDistribution:
     """Converts a profile to a privacy loss distribution.
 
     Its hockey-stick divergence equals the profile's lower convex envelope at ``EPSILONS``, and is at most its chords in
-    between. The envelope is still an upper bound, because the true profile is convex in e^epsilon.
+    between. The envelope is still an upper bound, because the true profile is convex in e^epsilon. The distribution
+    ends where delta falls below ``negligible``, and that delta counts as infinite loss.
     """
     library.require()
     from dp_accounting.pld import pld_pmf
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
     profile = _lower_convex_envelope(profile)  # the bounds for rosters have small jumps, so they are not quite convex
-    size = min(profile.size, int(np.searchsorted(-profile, -_NEGLIGIBLE_DELTA)) + 1)
+    size = min(profile.size, int(np.searchsorted(-profile, -negligible)) + 1)
     steps = _STEPS[:size]
     deltas = np.minimum(profile[:size], 1.0)
     mirrored = 1 - np.exp(-steps[1:] * INTERVAL) * (1 - deltas[1:])

@@ -36,7 +36,7 @@ def epsilon(releases: Counts, view: str, delta: float) -> float:
     count = sum(releases.values())
     if count <= 1:
         return max((release.epsilon(view, target) for release in releases), default=0.0)
-    basic = sum(times * release.epsilon(view, target / count) for release, times in releases.items())
+    basic = sum(times * _cached_epsilon(release, view, target / count) for release, times in releases.items())
     if target < LEAST_DELTA or basic == 0:
         return basic
     return min(basic, float(losses(releases, view).get_epsilon_for_delta(target - CONVOLUTION_ERROR * count)))
@@ -71,6 +71,12 @@ def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> Priv
             return privacy_profile.no_privacy()
         distributions.append(once.self_compose(times))
     return reduce(lambda first, second: first.compose(second), distributions)
+
+
+@lru_cache(maxsize=1024)
+def _cached_epsilon(release: Release, view: str, delta: float) -> float:
+    """Keeps a release's epsilon, because it can take a tenth of a second, and many labels share the release."""
+    return release.epsilon(view, delta)
 
 
 @lru_cache(maxsize=16)
