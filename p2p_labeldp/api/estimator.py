@@ -28,12 +28,10 @@ from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data.labels import RATINGS_RECIPE
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.learning import cluster_means, penalty, task_filters
+from p2p_labeldp.learning import cluster_means, penalty
 from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.user_io.unknown_arguments import explains_arguments
-
-task_filters.keep_filters()  # now, because a cross-validation starts its tasks before it calls `fit`
 
 _SEEDED = (
     "random_state is set, so this fit is not private, whatever epsilon_ says: the seed gives every flip, and a saved"
@@ -181,6 +179,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     def set_params(self, **params: Any) -> Self:
         """Sets parameters, as in scikit-learn. They count as given, like those of the constructor."""
+        given_parameters.refuse_seed_of_ensemble(self, params)
         super().set_params(**params)
         self._given_names |= given_parameters.chosen(self, params)
         return self

@@ -6,7 +6,6 @@
   ``terms`` of the features; for two classes, ``label_sums`` to fit to a mechanism's output and ``calibration`` for
   risks and their threshold; and for more classes, ``class_calibration``
 - ``convergence``: tells the user, once for a run, that a fit did not converge
-- ``task_filters``: keeps scikit-learn's parallel loops from emptying the filters of warnings
 - ``corrected_loss``: loss that corrects for redrawn labels, and its minimiser
 - ``corrected_logistic``: the same as a scikit-learn classifier (importing it imports scikit-learn)
 - ``from_sums``: logistic regression from noisy sums of features, without labels

@@ -17,7 +17,7 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import check_choice
-from p2p_labeldp.learning import cluster_means, convergence, penalty, task_filters
+from p2p_labeldp.learning import cluster_means, convergence, penalty
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.learning.penalty import LOGISTIC_C
 from p2p_labeldp.randomness import Stream
@@ -108,7 +108,6 @@ def reporting_limit(classifier: Any) -> Iterator[None]:
     """
     from sklearn.exceptions import ConvergenceWarning
 
-    task_filters.keep_filters()
     max_iterations = getattr(classifier, "max_iter", None)
     solver_warnings = (
         f"lbfgs failed to converge.*status=1|Liblinear failed to converge|stopped after {max_iterations} iterations"

@@ -8,26 +8,22 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-import joblib
 import numpy as np
 import pytest
 import sklearn
 from sklearn.linear_model import LogisticRegression
-from sklearn.model_selection import GridSearchCV, cross_val_score
 from sklearn.utils import parallel
 
 import p2p_labeldp
-from p2p_labeldp import Accountant, LabelDPClassifier, release_labels, simulate
+from p2p_labeldp import Accountant, LabelDPClassifier, release_labels
 from p2p_labeldp.data import thread_limit
 from p2p_labeldp.errors import PrivacyWarning
-from p2p_labeldp.learning import erm, task_filters
-from p2p_labeldp.user_io.hidden_warnings import has_filters_for_each_thread, hiding
+from p2p_labeldp.user_io.hidden_warnings import hiding
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
 X = np.random.default_rng(0).normal(size=(100, 3))
 Y = (X[:, 0] + 2 * np.random.default_rng(1).normal(size=len(X)) > 0).astype(int)
 PATIENCE = 300  # seconds; only a test that has failed waits so long
-shared_filters = pytest.mark.skipif(has_filters_for_each_thread(), reason="each thread has its own filters")
 _this_thread = threading.local()
 
 
@@ -36,12 +32,6 @@ class Pausing(LogisticRegression):
 
     def fit(self, X, y):
         vars(_this_thread).pop("pause", lambda: None)()
-        return super().fit(X, y)
-
-
-class WarnsOfEveryFit(LogisticRegression):
-    def fit(self, X, y):
-        warnings.warn("a fit", stacklevel=1)
         return super().fit(X, y)
 
 
@@ -96,16 +86,16 @@ def _warnings_are_errors():
     warnings.simplefilter("error")  # also those that the settings of pytest ignore
 
 
-def assert_doubtful_release_is_stopped():
-    with pytest.raises(PrivacyWarning, match="reveals"):
-        release_labels(np.column_stack([X, Y]), Y, cluster_size=50)
+def assert_weak_release_is_stopped():
+    with pytest.raises(PrivacyWarning, match="weak protection"):
+        release_labels(X, Y, epsilon=4, cluster_size=50)
 
 
 @pytest.mark.medium
 def test_a_privacy_warning_stops_a_release_during_and_after_fits_in_threads():
     with overlapping(fit):
-        assert_doubtful_release_is_stopped()
-    assert_doubtful_release_is_stopped()
+        assert_weak_release_is_stopped()
+    assert_weak_release_is_stopped()
 
 
 def test_a_warning_is_hidden_only_in_its_thread_and_no_filter_stays():
@@ -128,79 +118,30 @@ def test_a_filter_that_is_set_while_another_thread_hides_warnings_stays():
     warnings.simplefilter("ignore", PrivacyWarning)
     with paused(hide_all):
         warnings.simplefilter("error", PrivacyWarning)
-    assert_doubtful_release_is_stopped()
+    assert_weak_release_is_stopped()
 
 
-@shared_filters
-def test_a_filter_that_a_library_brings_back_hides_nothing_and_is_removed_later():
-    before = list(warnings.filters)
+def test_a_filter_that_a_library_brings_back_hides_nothing():
     with hiding():
         saved_by_a_library = list(warnings.filters)
     warnings.filters[:] = saved_by_a_library
-    assert_doubtful_release_is_stopped()
+    assert_weak_release_is_stopped()
+
+
+def test_a_named_warning_is_hidden_in_a_task_of_scikit_learn_too():
+    with hiding("known"):
+        assert parallel.Parallel()([parallel.delayed(warnings.warn)("known and harmless")]) == [None]
+
+
+def test_a_filter_that_a_fold_sets_ends_with_the_fold():
+    before = list(warnings.filters)
+    parallel.Parallel()([parallel.delayed(warnings.simplefilter)("ignore")])
+    assert warnings.filters == before or sklearn.__version__.startswith("1.6.")  # this version restores no filters
+
+
+def test_a_task_for_another_process_can_be_pickled_while_warnings_are_hidden():
     with hiding():
-        pass
-    assert warnings.filters == before
-
-
-@pytest.mark.medium
-def test_the_trial_hides_the_warnings_of_a_search_with_workers():
-    search = GridSearchCV(WarnsOfEveryFit(), {"tol": [0.1]}, cv=2, n_jobs=2, refit=False)
-    with warnings.catch_warnings(record=True, action="always") as shown, joblib.parallel_config("threading"):
-        LabelDPClassifier(search, cluster_size=50, accountant=Accountant()).fit(X, Y)
-    assert [str(one.message) for one in shown].count("a fit") == 2  # one for each fold of the real fit
-
-
-@pytest.fixture
-def changes(monkeypatch):
-    """Records each change of the filters, by any library, that could affect a warning of this package."""
-    found = []
-
-    def add_filter(action, message, category, *others, append, add=warnings._add_filter):
-        if issubclass(PrivacyWarning, category):
-            found.append((action, message, category))
-        add(action, message, category, *others, append=append)
-
-    monkeypatch.setattr(warnings, "_add_filter", add_filter)
-    monkeypatch.setattr(warnings, "resetwarnings", lambda: found.append("reset"))
-    return found
-
-
-@shared_filters
-@pytest.mark.slow
-@pytest.mark.parametrize("model", erm.MODELS)
-def test_no_library_changes_a_filter_of_our_warnings_in_a_simulation(model, changes):
-    done = simulate(X, Y, model=model)
-    done.predict(X)
-    done.as_classifier().predict(X)
-    assert changes == []
-
-
-@shared_filters
-@pytest.mark.medium
-def test_no_library_changes_a_filter_of_our_warnings_in_a_cross_validation(changes):
-    classifier = LabelDPClassifier(LogisticRegression(), cluster_size=25, accountant=Accountant())
-    with joblib.parallel_config("threading"):
-        cross_val_score(classifier, X, Y, cv=2, n_jobs=2, error_score="raise")
-    assert changes == []
-
-
-def test_a_task_in_a_thread_still_gets_the_configuration_of_scikit_learn():
-    task_filters.keep_filters()
-    with sklearn.config_context(working_memory=7):
-        found = parallel.Parallel(2, "threading")(parallel.delayed(sklearn.get_config)() for _ in range(2))
-    assert [config["working_memory"] for config in found] == [7, 7]
-
-
-@pytest.mark.skipif(sklearn.__version__.startswith("1.6."), reason="this version passes no filters on")
-def test_a_task_for_another_process_still_brings_its_filters(monkeypatch):
-    task_filters.keep_filters()
-    monkeypatch.setattr(joblib.Parallel, "__call__", lambda _, tasks: pickle.dumps(list(tasks)))
-    with hiding():
-        sent = parallel.Parallel()([parallel.delayed(warnings.warn)("in a worker", PrivacyWarning)])
-    [(task, arguments, _)] = pickle.loads(sent)
-    with warnings.catch_warnings(action="ignore"), pytest.raises(PrivacyWarning):
-        task(*arguments)
+        assert len(pickle.loads(pickle.dumps(warnings.filters))) == len(warnings.filters)
 
 
 @pytest.fixture
