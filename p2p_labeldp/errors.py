@@ -19,7 +19,7 @@ LabelDPError
     PeerUnreachable
     DeadlineExceeded
 
-PrivacyWarning               a warning: the data or the arguments reveal more than epsilon says
+PrivacyWarning               a warning: the user has chosen a weak protection
 """
 
 import copy
@@ -200,17 +200,17 @@ class UnsupportedComposition(PrivacyError):
 
 
 class PrivacyWarning(UserWarning):
-    """The data or the arguments of a call reveal more about the labels than its epsilon says.
+    """An argument of the call gives little protection, such as a large epsilon or a seed.
 
-    The warning comes before anything is released, so a filter can turn it into a refusal.
+    What would reveal labels without your choice raises a ``PrivacyError`` instead.
 
     Example:
         >>> import warnings
-        >>> from sklearn.datasets import load_wine
+        >>> from sklearn.datasets import load_breast_cancer
         >>> from p2p_labeldp import release_labels
         >>> from p2p_labeldp.errors import PrivacyWarning
         >>> with warnings.catch_warnings(action="error", category=PrivacyWarning):
-        ...     release_labels(*load_wine(return_X_y=True))  # these rows are sorted by their label
+        ...     release_labels(*load_breast_cancer(return_X_y=True), epsilon=8.0)
         Traceback (most recent call last):
         p2p_labeldp.errors.PrivacyWarning: ...
     """

@@ -4,8 +4,9 @@
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
   ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
 - ``argument_hints``: the key that an unknown argument can mean; ``seeds`` reads ``seed`` and ``random_state``
-- ``array_warnings``: warns of features, groups and orders of rows that reveal labels; ``explained_groups`` finds out
-  whether such groups reveal only what the public features do too
+- ``release_checks``: refuses features, groups and orders of rows that reveal labels; ``public_columns`` reads ``X`` for
+  it, ``telling_order`` finds such orders, and ``explained_groups`` the groups that reveal only what the features do too
+- ``array_warnings``: the warnings about a caller's table
 - ``frames``: converts the data frames that a model is to score
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given

@@ -1,8 +1,8 @@
 """Decides whether groups that give labels away reveal only what the public features do too.
 
-A good cluster of the features often has one class only, and needs no warning. A ward in which everybody died does,
-although most rows of such a table are nearest to the mean of their own group, the large ordinary one. So the features
-must also find each revealing group itself. They do in these cases:
+A good cluster of the features often has one class only, and may be released. A ward in which everybody died may
+not, although most rows of such a table are nearest to the mean of their own group, the large ordinary one. So the
+features must also find each revealing group itself. They do in these cases:
 
 - The groups are ranges of one feature.
 - The rows that are nearest to the group's mean are almost its members, as with k-means.
@@ -12,8 +12,8 @@ must also find each revealing group itself. They do in these cases:
 
 The last two do not count if rows of other classes lie among the members, because labels have then drawn the border.
 
-A ward that the features reproduce almost as well as a cluster cannot be told from one, and gets no warning. Conversely,
-a mixture whose components overlap can look like rows that were drawn at random, and then gets one.
+A ward that the features reproduce almost as well as a cluster cannot be told from one, and is not refused. Conversely,
+a mixture whose components overlap can look like rows that were drawn at random, and is then refused.
 """
 
 import math

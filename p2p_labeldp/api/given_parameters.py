@@ -7,10 +7,11 @@ can tell what such a value means, and a wrong guess changes the protection, so i
 
 import functools
 import inspect
+import traceback
 from collections.abc import Mapping
 from typing import Any, cast
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, PrivacyError
 from p2p_labeldp.user_io.unknown_arguments import F
 
 _GUARDED = frozenset({"flip", "flip_probability", "cluster_size", "adversary"})
@@ -48,6 +49,20 @@ def refuse_own_values(model: Any) -> None:
                 " the value to the constructor of LabelDPClassifier, or rename the attribute",
                 field=name,
             )
+
+
+def refuse_seed_of_ensemble(model: Any, params: Mapping[str, Any]) -> None:
+    """Raises ``PrivacyError`` if an ensemble of scikit-learn gives a private classifier a seed.
+
+    Bagging does that even if it has no seed itself. Only the caller shows that the seed is not the user's choice.
+    """
+    if params.get("random_state") is None or model.random_state is not None:
+        return
+    if any(frame.f_globals.get("__name__") == "sklearn.ensemble._base" for frame, _ in traceback.walk_stack(None)):
+        raise PrivacyError(
+            "an ensemble would release the labels once for each of its members, and with a seed that gives every flip;"
+            " put it inside, as in LabelDPClassifier(BaggingClassifier(...))"
+        )
 
 
 def _of_subclass(model: Any) -> set[str]:

@@ -7,7 +7,7 @@ only decide who exchanges labels with whom. They are not a feature of the model,
 from __future__ import annotations
 
 import reprlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import experiment
-from p2p_labeldp.api import array_warnings, class_values
+from p2p_labeldp.api import class_values, release_checks
 from p2p_labeldp.config import Clusters, Config
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Clustered, Ids
@@ -24,6 +24,8 @@ from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.columns import label_column
+from p2p_labeldp.data.user_tables.disclosure import release_questions
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import row_hashes
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import manifest_size
@@ -37,7 +39,9 @@ _NOTE = (
 )
 
 
-def with_groups(table: UserTable | None, groups: Any, X: Any, y: Any) -> tuple[UserTable, list[Any]]:
+def with_groups(
+    table: UserTable | None, groups: Any, X: Any, y: Any, *, is_private: bool
+) -> tuple[UserTable, list[Any]]:
     """Adds the groups to the table of ``X`` and ``y``. Also returns their sorted names, which the table indexes."""
     if table is None:
         raise ConfigurationError("given with data; give the rows that they belong to as X and y", field="groups")
@@ -55,8 +59,9 @@ def with_groups(table: UserTable | None, groups: Any, X: Any, y: Any) -> tuple[U
     if values.dtype == object and set(map(type, values)) == {str}:
         values = values.astype(str)  # these are sorted several times faster than objects
     names, indices = class_values.distinct(values, "groups")
-    array_warnings.warn(array_warnings.about_group_order(groups, X), UserWarning)
-    array_warnings.warn(array_warnings.about_groups(indices, table.features, table.labels))
+    release_checks.check_group_order(groups, X)
+    if is_private:
+        release_questions.refuse(release_checks.about_groups(indices, table.features, table.labels, _kept(table)))
     return replace(table, groups=indices, notes=(*table.notes, _NOTE)), names.tolist()
 
 
@@ -96,6 +101,14 @@ def check_given_minimum(sizes: Ids, minimum_size: int) -> None:
             " merged; join small groups, or leave it out",
             field="minimum_size",
         )
+
+
+def _kept(table: UserTable) -> Iterator[npt.NDArray[np.uint64]]:
+    """Yields each column that may be public whatever it reveals, as one number for each of its values."""
+    columns = {one.name: one.features for one in table.reading.columns} if table.reading else {}
+    for name in table.kept:
+        features = [table.names.index(one) for one in columns.get(name, [name]) if one in table.names]
+        yield row_hashes([np.zeros(len(table)), *table.features[:, features].T])
 
 
 def _labelled_rows(y: npt.ArrayLike, classes: tuple[str, ...]) -> Ids:

@@ -25,7 +25,7 @@ from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
-from p2p_labeldp.api import array_warnings, class_values, group_sizes
+from p2p_labeldp.api import array_warnings, class_values, group_sizes, public_columns, release_checks
 from p2p_labeldp.api.accountant import Accountant, about_known_seed, distinct_clusters
 from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
@@ -76,7 +76,7 @@ class ReleasedLabels:
     The rows keep their order, so publishing the labels also publishes that order.
 
     Args:
-        X: The features, as they were given.
+        X: The features, as they were given. A frame has a new index, because the old one can show an earlier order.
         y: Released labels, shape (n,), in the dtype of the true ones. Each is the flipped label of some member of the
             row's cluster, possibly its own.
         classes: The label space, in the same dtype.
@@ -173,6 +173,7 @@ def release_labels(
     flip_probability: float | None = None,
     mechanism: str | object = "resampling",
     classes: Sequence[Any] | None = None,
+    keep: Sequence[str | int] | None = None,
     groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
@@ -190,15 +191,21 @@ def release_labels(
     The labels are released once. You can then train and compare any number of models on them, because a model that
     reads only released labels costs no further privacy.
 
-    The result keeps the order of the rows, so that order must not depend on the labels. The function issues a
-    ``PrivacyWarning`` if the rows seem to be sorted by their label, if a column of ``X`` or the ``groups`` reveal the
-    label, or if rows are equal and ``peers`` does not show that they belong to different people. It also warns of
-    an epsilon above 3, and of the large delta of a cluster below 20 rows, as the command ``run`` does. All this happens
-    before the release.
+    Everything but the labels is public: the features, the order of the rows, the ``groups`` and the classes. So unless
+    there is a seed, these cases raise a ``PrivacyError`` before anything is released:
 
-    These checks can miss a leak. They find rows that are obviously sorted, but not other orders that depend on the
-    label, such as classes that alternate. The columns of a sparse ``X`` are not checked. And a group that can almost be
-    reproduced from ``X`` looks like an ordinary cluster, and gets no warning.
+    - A column reveals the label, may identify a person, or numbers the rows. Remove it, or name it in ``keep``.
+    - The order of the rows reveals the label, as when they are sorted or take turns. Shuffle ``X`` and ``y`` together.
+    - The ``groups`` reveal the label. Form them from public features.
+    - Rows are copies of others, as after bagging. Resample after the release, or show with ``peers`` that they are not.
+    - A class has fewer than five rows. Give ``classes``, so that the result does not show that this class occurs.
+
+    The checks can miss a leak. They look at one column at a time, and in a sparse ``X`` at the 300 or fewer that stand
+    out most. The columns of up to 20 rows are not compared with the label, and below about 30 rows chance can explain
+    sorted ones. A group that can almost be reproduced from ``X`` looks like an ordinary cluster, and copies look like
+    chance in an array of a few categories.
+
+    An epsilon above 3 gets a ``PrivacyWarning``, and so does the large delta of a cluster below 20 rows.
 
     Args:
         X: Public features, shape (n, d), an array or a frame.
@@ -209,6 +216,8 @@ def release_labels(
         mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another key of
             docs/optional/mechanisms.md. The epsilon of your own class or object is recorded as claimed.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
+        keep: Columns that may be public whatever they reveal, by their names or positions. ``*`` matches any
+            characters. ``"several rows"`` accepts that a person has several rows, which epsilon protects one by one.
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
@@ -228,6 +237,7 @@ def release_labels(
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
+        PrivacyError: The rows would reveal labels, as described above. Nothing was released or recorded.
         ClusterTooSmall: A cluster has only one row, so that no flip probability can be planned for it.
         BudgetExhausted: The accountant's budget does not allow the release. No random value was drawn.
 
@@ -269,8 +279,9 @@ def release_labels(
         cluster = _clusters_of_size(_features(X, labels.size), cluster_size, kind, seed)
     elif groups is None:
         size_floor = min(check_count(minimum_size, "minimum_size"), labels.size)
-        if minimum_size > max(labels.size, MINIMUM_SIZE):  # below the default, the warning about delta says it
-            array_warnings.warn([f"minimum_size is {minimum_size}, but there are only {labels.size} rows; use more"])
+        if is_given(minimum_size) and minimum_size > labels.size:
+            problem = f"{minimum_size} given, but there are only {labels.size} rows; use more rows, or a smaller size"
+            raise ConfigurationError(problem, field="minimum_size")
         if clusters is None:
             clusters = count_for(labels.size, size_floor, len(values), kind=kind.key, target_epsilon=epsilon)
         cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
@@ -280,16 +291,26 @@ def release_labels(
         if seed is None and is_given(minimum_size):
             check_given_minimum(np.bincount(cluster), minimum_size)
         warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
-        array_warnings.warn(array_warnings.about_group_order(groups, X), UserWarning)
-        array_warnings.warn(array_warnings.about_groups(cluster, X, labels))
+        release_checks.check_group_order(groups, X)
     if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
         warn_of_unused(
             f"on {kind.key}, in which no member answers another; leave it out", tolerated_loss=tolerated_loss
         )
     if peers is not None:
         peers = _one_each("peers", check_peers(peers), labels.size)
-    array_warnings.warn(array_warnings.about_features(X, labels, repeats=peers is None))
-    array_warnings.warn(array_warnings.about_order(labels))
+    names = public_columns.names_of(X, labels.size)
+    kept = public_columns.kept(keep, names)
+    if seed is None:
+        release_checks.check(
+            X,
+            labels,
+            names=names,
+            kept=kept,
+            groups=None if groups is None else cluster,
+            found_classes=values if classes is None else None,
+            has_peers=peers is not None,
+        )
+    published = release_checks.without_index(X)
     if kind.key in mixed_columns.MECHANISMS:
         _note_mixing(X, cluster, has_groups=groups is not None)
     account = Accountant() if accountant is None else accountant
@@ -332,7 +353,7 @@ def release_labels(
         flips = [getattr(chosen, "flip_probability", np.nan)] * len(sizes)
         delta = views[0].delta
     return ReleasedLabels(
-        X=X,
+        X=published,
         y=values[released],
         classes=values,
         cluster=cluster,

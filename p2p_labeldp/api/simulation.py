@@ -181,7 +181,7 @@ def simulate(
     table = source.table(resolved, classes)
     group_names: list[Any] = []
     if groups is not None:
-        table, group_names = with_groups(table, groups, X, y)
+        table, group_names = with_groups(table, groups, X, y, is_private=run_seed is None)
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)
     check_keys(resolved, Use("run", engine=engine))

@@ -30,7 +30,7 @@ SHORT = LogisticRegression(max_iter=20)
 def rows(n=120, seed=0):
     random = np.random.default_rng(seed)
     features = random.normal(size=(n, 2))
-    return features, np.where(features[:, 0] > 0, "yes", "no")
+    return features, np.where(features.sum(axis=1) > 0, "yes", "no")
 
 
 @pytest.mark.slow

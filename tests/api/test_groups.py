@@ -1,6 +1,7 @@
 """The caller's groups become the clusters of their own rows, on every engine."""
 
 import pickle
+import warnings
 
 import numpy as np
 import pytest
@@ -12,8 +13,8 @@ from sklearn.preprocessing import scale
 from support import depth
 
 from p2p_labeldp import ConfigurationError, load, release_labels, run, simulate
-from p2p_labeldp.api import array_warnings
-from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.api.release_checks import about_groups
+from p2p_labeldp.errors import PrivacyError
 
 pd = pytest.importorskip("pandas")
 pytestmark = pytest.mark.usefixtures("own_state")
@@ -97,61 +98,65 @@ def test_real_peers_separate_equal_rows_only_by_a_column():
     assert done.noisy.clusters.tolist() == done.noisy.features[:, 2].tolist()
 
 
-def test_a_series_is_matched_by_position_with_a_warning_if_its_index_disagrees():
+def test_a_series_whose_index_disagrees_is_refused():
     shuffled = FRAME.assign(y=Y, group=GROUPS).sample(frac=1, random_state=0)
     check_clusters(simulate(X=shuffled[FRAME.columns], y=shuffled["y"], groups=shuffled["group"]))
-    with pytest.warns(UserWarning, match=r"groups\.loc\[X\.index\]"):
-        check_clusters(simulate(X=FRAME, y=Y, groups=pd.Series(GROUPS, index=shuffled.index)))
+    for function in (simulate, release_labels):
+        with warnings.catch_warnings(action="ignore"), pytest.raises(ConfigurationError, match=r"groups\.loc\[X"):
+            function(X=FRAME, y=Y, groups=shuffled["group"], seed=0)
+    check_clusters(simulate(X=FRAME, y=Y, groups=shuffled["group"].loc[FRAME.index]))
 
 
 @pytest.mark.medium
 @pytest.mark.parametrize("function", [simulate, release_labels])
 @pytest.mark.parametrize("groups", [Y, np.char.add(Y, (IDS > 0).astype(str))], ids=["the classes", "parts of them"])
-def test_groups_that_reveal_the_label_get_a_warning(function, groups):
-    with pytest.warns(PrivacyWarning, match="the groups alone reveal the label of 100%"):
-        function(X=X, y=Y, groups=groups)
+def test_groups_that_reveal_the_label_are_refused(function, groups):
+    with warnings.catch_warnings(action="ignore"):
+        with pytest.raises(PrivacyError, match=r"^groups: the groups alone reveal the label of 100%"):
+            function(X=X, y=Y, groups=groups)
+        function(X=X, y=Y, groups=groups, seed=0)
 
 
-def test_a_group_of_one_class_gets_a_warning_unless_the_features_explain_it():
+def test_a_group_of_one_class_is_refused_unless_the_features_explain_it():
     features, labels = load_breast_cancer(return_X_y=True)
     wards = np.arange(len(labels)) % 3
     wards[(wards == 0) & (labels == 0)] = 3
-    assert array_warnings.about_groups(wards, features, labels)
-    assert array_warnings.about_groups(labels, features, labels)
-    assert not array_warnings.about_groups(KMeans(8, random_state=0).fit_predict(features), features, labels)
+    assert about_groups(wards, features, labels, kept=())
+    assert about_groups(labels, features, labels, kept=())
+    assert not about_groups(KMeans(8, random_state=0).fit_predict(features), features, labels, kept=())
 
 
 @pytest.mark.parametrize("share", [0.7, 0.9])
-def test_a_ward_with_most_cases_gets_a_warning_although_the_features_find_the_cases(share):
+def test_a_ward_with_most_cases_is_refused_although_the_features_find_the_cases(share):
     features, labels = load_breast_cancer(return_X_y=True)
     ward = (labels == 0) & (np.random.default_rng(0).random(len(labels)) < share)
-    assert array_warnings.about_groups(ward.astype(int), features, labels)
+    assert about_groups(ward.astype(int), features, labels, kept=())
 
 
-def test_a_small_ward_of_rare_cases_gets_a_warning_beside_a_large_group():
+def test_a_small_ward_of_rare_cases_is_refused_beside_a_large_group():
     random = np.random.default_rng(0)
     labels = (random.random(3000) < 0.04).astype(int)
     features = random.normal(size=(3000, 4)) + 1.2 * labels[:, None]
-    assert array_warnings.about_groups(labels * (random.random(3000) < 0.25), features, labels)
+    assert about_groups(labels * (random.random(3000) < 0.25), features, labels, kept=())
 
 
 @pytest.mark.parametrize("clustering", [GaussianMixture(3, random_state=0), AgglomerativeClustering(3)], ids=repr)
-def test_pure_clusters_of_other_shapes_get_no_warning(clustering):
+def test_pure_clusters_of_other_shapes_pass(clustering):
     features, labels = load_breast_cancer(return_X_y=True)
-    assert not array_warnings.about_groups(clustering.fit_predict(features), features, labels)
+    assert not about_groups(clustering.fit_predict(features), features, labels, kept=())
 
 
 @pytest.mark.parametrize("count", [10, 14])
-def test_small_clusters_within_a_class_get_no_warning(count):
+def test_small_clusters_within_a_class_pass(count):
     features, labels = load_breast_cancer(return_X_y=True)
     clusters = AgglomerativeClustering(count).fit_predict(scale(features))
-    assert not array_warnings.about_groups(clusters, features, labels)
+    assert not about_groups(clusters, features, labels, kept=())
 
 
-def test_ranges_of_one_feature_get_no_warning():
+def test_ranges_of_one_feature_pass():
     features, labels = load_breast_cancer(return_X_y=True)
     _, ranges = np.unique(pd.cut(features[:, 12], 4, labels=False), return_inverse=True)
-    assert not array_warnings.about_groups(ranges, features, labels)
+    assert not about_groups(ranges, features, labels, kept=())
 
 
 @pytest.mark.slow

@@ -32,7 +32,7 @@ ATTEMPTS = {
     "categories": lambda: LabelDPClassifier().fit(FRAME.astype({"job": "category", "site": bool}), Y),
     "gaps": lambda: LabelDPClassifier().fit(DUMMIES, Y),
     "gaps of pandas": lambda: LabelDPClassifier().fit(DUMMIES.convert_dtypes().astype(object), Y),
-    "gaps in new rows": lambda: LabelDPClassifier().fit(DUMMIES.fillna(0), Y).predict(DUMMIES),
+    "gaps in new rows": lambda: LabelDPClassifier(random_state=0).fit(DUMMIES.fillna(0), Y).predict(DUMMIES),
     "sparse encoder": lambda: make_pipeline(OneHotEncoder(), LabelDPClassifier()).fit(FRAME, Y),
     "release with texts": lambda: release_labels(FRAME, Y),
     "release with gaps": lambda: release_labels(DUMMIES, Y),
@@ -88,7 +88,7 @@ def test_new_rows_can_have_new_texts_and_gaps(example):
 def test_the_encoder_also_serves_released_labels_and_the_predictions_of_a_run(example):
     y = LABELS[3]
     encoder, forest = example["new_encoder"](), RandomForestClassifier(min_samples_leaf=5, random_state=0)
-    assert release_labels(encoder.fit_transform(FRAME), y).y.shape == y.shape
+    assert release_labels(encoder.fit_transform(FRAME), y, keep="*job*").y.shape == y.shape
     run = simulate(FRAME, y, seed=0)
     model = make_pipeline(encoder, forest).fit(FRAME, run.predict(FRAME))
     assert model.score(FRAME, y) > 0.9

@@ -41,7 +41,6 @@ def protection(model):
         ({"cluster_size": 2}, "delta will be 1/4 .* use cluster_size=20"),
         ({"groups": X[:, 0] > 1}, "delta will be .* use groups of at least 20 rows"),
         ({"groups": X[:, 0] == X[:, 0].max(), "flip": 0.01}, "weak protection"),
-        ({"minimum_size": 100}, "only 50 rows"),
     ],
 )
 def test_weak_protection_is_named_before_anything_is_charged(release, arguments, words):
@@ -49,6 +48,13 @@ def test_weak_protection_is_named_before_anything_is_charged(release, arguments,
     with pytest.raises(PrivacyWarning, match=words):
         release(X, Y, accountant=accountant, **arguments)
     assert not accountant.parts
+
+
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("release", [release_labels, fit])
+def test_a_minimum_size_above_the_number_of_rows_is_refused(release):
+    with pytest.raises(ConfigurationError, match=r"^minimum_size: 100 given, but there are only 50 rows"):
+        release(X, Y, minimum_size=100)
 
 
 @STRICT

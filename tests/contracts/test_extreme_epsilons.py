@@ -35,7 +35,7 @@ EPSILONS = (1e-6, 100.0, 1e6)
 NAMES_IT = re.compile("epsilon|budget")
 MECHANISMS = [key for key in kinds.table() if key != "none"]
 X = np.random.default_rng(0).normal(size=(60, 2))
-Y, THREE = np.arange(60) * 7 % 11 % 2, np.arange(60) * 7 % 11 % 3
+Y, THREE = (np.random.default_rng(1).permutation(60) % classes for classes in (2, 3))
 
 TABLE = "t.csv --label y --classes 0,1"
 RUN = f"run {TABLE} --engine population --quiet --out run"

@@ -22,7 +22,7 @@ from p2p_labeldp.optional.updates.mechanisms.separated import Separated
 from p2p_labeldp.user_io.plain_values import plain
 
 X = np.random.default_rng(0).normal(size=(60, 2))
-Y = np.arange(60) * 7 % 11 % 2
+Y = np.random.default_rng(1).permutation(60) % 2
 IRIS = config.load("iris")
 
 

@@ -7,6 +7,7 @@ from functools import partial
 
 import numpy as np
 import pytest
+from sklearn.utils import shuffle
 from support import depth
 
 from p2p_labeldp import release_labels, simulate
@@ -100,13 +101,13 @@ def test_copies_of_a_single_cluster_get_the_verdict_of_a_single_cluster():
 
 
 def test_release_labels_divides_equal_rows_too():
-    rows, labels = survey(400)
+    rows, labels = shuffle(*survey(400), random_state=0)
     released = release_labels(rows, labels, cluster_size=25, epsilon=1.0)
     assert np.bincount(released.cluster).tolist() == [25] * 16
 
 
 def copies_of_a_release(seed):
-    rows, labels = survey(400)
+    rows, labels = shuffle(*survey(400), random_state=0)
     return release_labels(rows, labels, cluster_size=25, epsilon=1.0, seed=seed).cluster
 
 

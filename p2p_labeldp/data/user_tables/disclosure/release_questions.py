@@ -25,8 +25,12 @@ from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, question_about
-from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_named_as_personal
-from p2p_labeldp.data.user_tables.disclosure.revealing_columns import column_of
+from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
+    is_contact,
+    is_named_as_personal,
+    names_people_clearly,
+)
+from p2p_labeldp.data.user_tables.disclosure.revealing_columns import column_of, revealed_by_groups
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable
 from p2p_labeldp.errors import PrivacyError
 
@@ -34,6 +38,8 @@ if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables.table import UserTable
 
 _MOST_QUESTIONS = 5  # about revealing columns; the further ones share a question
+_TOY_ROWS = 20  # scikit-learn's estimator checks fit so many rows without a seed, with a rounded column as the label
+_EXAMINED_TEXTS = 1000  # of a column
 _SHOWS_ORDER = "features are public, so it shows an order of the rows, and the labels if the rows were sorted by them"
 
 
@@ -82,6 +88,7 @@ def of_arrays(
     *,
     keep: Collection[str] = (),
     repeats: bool = True,
+    texts: Mapping[str, Sequence[str]] | None = None,
 ) -> list[Finding]:
     """Returns the findings on rows that are released as they are, by a function with the argument ``keep``.
 
@@ -91,20 +98,40 @@ def of_arrays(
         labels: Class index of each row, shape (n,).
         keep: Columns that may be public whatever they reveal, and ``REPEATED_PEOPLE``. ``*`` matches any characters.
         repeats: Whether to look for several rows of one person. Equal rows give a finding that stops nothing.
+        texts: The different texts of each column of texts. Their codes are their ranks.
     """
     kept = kept_names(keep, names)
-    findings = [
-        question_about([name], f"{name!r} is the index of a data frame: {_SHOWS_ORDER}", kept=kept, python="keep")
-        for name in named_as_index(names)
-    ]
-    findings += [
-        question_about([name], disclosure_warnings.about_personal(name), kept=kept, python="keep")
-        for name, column in zip(names, features.T, strict=True)
-        if is_named_as_personal(name) and len(np.unique(column)) > 2
-    ]
+    texts = texts or {}
+    index = named_as_index(names)
+    findings = []
+    if len(labels) > _TOY_ROWS:
+        findings = _revealing(features, names, labels, {name: name for name in names}, kept, python="keep")
+    asked = {finding.column for finding in findings}
+    for name, column in zip(names, features.T, strict=True):
+        if name in index:
+            problem = f"{name!r} is the index of a data frame: {_SHOWS_ORDER}"
+        else:
+            problem = _about_identifying(name, column, texts.get(name, ())[:_EXAMINED_TEXTS])
+        if not problem and name in texts and name not in asked:  # a table has a feature for each of these categories
+            revealed, _ = revealed_by_groups(column.astype(np.int64), labels)
+            problem = revealed and f"{name!r} alone reveals {revealed}: {disclosure_warnings.UNPROTECTED}"
+        if problem:
+            findings.append(replace(question_about([name], problem, kept=kept, python="keep"), reads_labels=True))
     if repeats:
         findings += disclosure_warnings.repeats_in_array(features, names, kept=kept, python="keep")
-    return [*findings, *_revealing(features, names, labels, {name: name for name in names}, kept, python="keep")]
+    return findings
+
+
+def _about_identifying(name: str, column: npt.NDArray[np.float64], texts: Sequence[str]) -> str:
+    """Says why a column of an array may identify people, if it may. The reader of a table leaves most of these out."""
+    if any(map(is_contact, texts)) or (is_named_as_personal(name) and len(np.unique(column)) > 2):
+        return disclosure_warnings.about_personal(name)
+    if any(" " in text for text in texts):  # sentences differ in every row too, but they are not codes
+        is_personal = names_people_clearly(name, ()) and 2 * column.max() > len(column)
+        return disclosure_warnings.about_personal(name) if is_personal else ""
+    if is_identifier(name, column, rows=len(column)) or _numbers_the_rows(column):
+        return f"{name!r} seems to number the rows: {_SHOWS_ORDER}"
+    return ""
 
 
 def kept_names(keep: Collection[str], names: Sequence[str]) -> frozenset[str]:

@@ -8,7 +8,7 @@ import pyreadstat
 import pytest
 from support.inputs.plain_workbook import workbook
 
-from p2p_labeldp import open_round, release_labels, take_part
+from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
@@ -81,7 +81,6 @@ def test_functions_that_use_all_columns_warn(tmp_path):
             pass
 
     for call in (
-        lambda: release_labels(frame, FRAME["ill"], epsilon=1.0),
         lambda: asyncio.run(lead()),
         lambda: asyncio.run(take_part(frame.iloc[0], "no", learner="", key=tmp_path / "key", **common)),
     ):

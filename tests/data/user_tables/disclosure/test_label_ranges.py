@@ -12,7 +12,7 @@ from p2p_labeldp import release_labels
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import disclosures
 from p2p_labeldp.data.user_tables.disclosure.label_ranges import most_right, telling_ranges
-from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.errors import PrivacyError
 
 LIMITS = [25, 30]
 
@@ -105,9 +105,9 @@ def test_few_random_labels_are_not_fitted_by_one_of_many_columns():
         assert not list(telling_ranges(rng.random((20, 400)), names, 1 * (np.arange(20) < cases)))
 
 
-def test_python_warns_of_exact_ranges_and_is_quiet_about_a_good_measurement():
+def test_python_refuses_exact_ranges_and_is_quiet_about_a_good_measurement():
     bmi = bmi_of(120)
-    with pytest.warns(PrivacyWarning, match="'bmi' alone reveals"):
+    with pytest.raises(PrivacyError, match="'bmi' alone reveals"):
         release_labels(pd.DataFrame({"bmi": bmi, "age": np.arange(120) * 7 % 121}), np.digitize(bmi, LIMITS))
     X, y = datasets.load_breast_cancer(return_X_y=True)
     assert disclosures(X, tuple(map(str, range(30))), y).warnings == []

@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 from sklearn import datasets
 
-from p2p_labeldp import release_labels, simulate
+from p2p_labeldp import simulate
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data.user_tables import diagnostics
 from p2p_labeldp.errors import PrivacyWarning
@@ -114,9 +114,8 @@ def test_many_such_columns_share_a_line():
 @pytest.mark.slow
 def test_commands_and_functions_warn_and_no_file_has_the_warning(tmp_path, capsys):
     frame = pd.DataFrame({"weight": NORMAL, "severe": 1 * (ILL & (OTHER < 0.4))})
-    for call in (lambda: simulate(X=frame, y=ILL), lambda: release_labels(frame, ILL)):
-        with pytest.warns(PrivacyWarning, match="'severe' alone reveals"):
-            call()
+    with pytest.warns(PrivacyWarning, match="'severe' alone reveals"):
+        simulate(X=frame, y=ILL)
     frame.assign(ill=ILL).to_csv(tmp_path / "t.csv", index=False)
     table, out = [str(tmp_path / "t.csv"), "--label", "ill"], tmp_path / "out"
     assert main(["look", *table, "--page", str(tmp_path / "look.html")]) == 0

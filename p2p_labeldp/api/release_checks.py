@@ -1,0 +1,171 @@
+"""Refuses a private release from Python whose public parts reveal labels, and removes a frame's index.
+
+The questions about columns are those of a run on a table. ``release_labels`` also publishes the order of the rows and
+the ``groups``, and a program can have copied rows. The checks read the true labels, so no result stores what they find.
+"""
+
+from __future__ import annotations
+
+import reprlib
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.api import explained_groups, public_columns, telling_order
+from p2p_labeldp.api.public_columns import PublicColumns
+from p2p_labeldp.data.clustering import Floats, Ids
+from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
+from p2p_labeldp.data.user_tables.disclosure import equal_rows, release_questions
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, UNPROTECTED, row_hashes
+from p2p_labeldp.data.user_tables.disclosure.revealing_columns import revealed_by_groups
+from p2p_labeldp.data.user_tables.findings import Finding
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.wording import counted
+
+_LEAST_CLASS = 5  # rows
+_LEAST_COPIES = 5
+_COPIED_SHARE = 0.05  # of the rows of a class; many real tables have a few equal rows
+_OTHER_LABELS = 0.25  # equal rows with different labels, as a share of those among strangers
+_ROWS_A_VALUE = 5  # on average; a column with a value for each row would determine any groups
+
+
+def check(
+    X: Any,
+    labels: Ids,
+    *,
+    names: Sequence[str],
+    kept: Collection[str],
+    groups: Ids | None,
+    found_classes: npt.NDArray[Any] | None,
+    has_peers: bool,
+) -> None:
+    """Raises a ``PrivacyError`` with all reasons against a private release, if there are any.
+
+    Args:
+        X: The features, in any form.
+        labels: Class index of each row, shape (n,).
+        names: The names of the columns.
+        kept: Those that may be public whatever they reveal.
+        groups: The caller's cluster of each row, numbered from 0.
+        found_classes: The classes, if they were taken from the labels.
+        has_peers: Whether ids show that each row is another person.
+    """
+    findings = [*_about_order(labels), *_about_rare_classes(found_classes, labels)]
+    kept_columns: Iterable[Floats] = ()
+    if names:
+        columns = public_columns.read(X, names, labels)
+        kept_columns = columns.whole(kept)
+        copies = [] if has_peers or REPEATED_PEOPLE in kept else _about_copies(columns, _index_of(X), labels)
+        # Copies agree in their labels, so any column would seem to reveal these.
+        findings += copies or [
+            replace(finding, field="X")
+            for finding in release_questions.of_arrays(
+                columns.features, columns.names, columns.labels, keep=kept, repeats=not has_peers, texts=columns.texts
+            )
+        ]
+    if groups is not None:
+        findings += about_groups(groups, X, labels, kept_columns)
+    release_questions.refuse(findings)
+
+
+def about_groups(groups: Ids, X: Any, labels: npt.NDArray[np.integer], kept: Iterable[Any]) -> list[Finding]:
+    """Returns a question if the groups, which are numbered from 0, give labels away as a column of categories can.
+
+    Good clusters of the features often have one class only, and yet they reveal nothing that ``X`` does not. So such
+    groups are refused only if they give almost every label. Groups that follow from one of the ``kept`` columns pass.
+    """
+    revealed, is_almost_all = revealed_by_groups(groups, labels)
+    if not revealed or any(_determines(column, groups) for column in kept):
+        return []
+    if not is_almost_all and explained_groups.are_explained(groups, X, labels):
+        return []
+    problem = f"the groups alone reveal {revealed}: {UNPROTECTED.replace('features', 'groups')}"
+    return [_question(f"{problem}; form the groups only from what may be public, or leave them out", "groups")]
+
+
+def check_group_order(groups: Any, X: Any) -> None:
+    """Refuses a series of pandas whose index has the rows of ``X`` in another order. Either order can be meant."""
+    if not (hasattr(groups, "loc") and hasattr(X, "loc")):
+        return
+    if not groups.index.equals(X.index) and X.index.isin(groups.index).all():
+        raise ConfigurationError(
+            "they have the index of X in another order, but rows are matched by their position; give"
+            " groups.loc[X.index] to match them by the index, or groups.to_numpy() if the positions are right",
+            field="groups",
+        )
+
+
+def without_index(X: Any) -> Any:
+    """Returns the rows without their index, which a shuffle carries along, so that it shows their earlier order."""
+    if hasattr(X, "coords") and hasattr(X, "drop_vars"):  # xarray
+        return X.drop_vars([name for name, values in X.coords.items() if X.dims[0] in values.dims])
+    return X.reset_index(drop=True) if hasattr(X, "reset_index") else X
+
+
+def _question(text: str, field: str) -> Finding:
+    return Finding(text=text, field=field, kind=DISCLOSURE, reads_labels=True, stops_release=True)
+
+
+def _about_order(labels: Ids) -> list[Finding]:
+    if not (pattern := telling_order.describe(labels)):
+        return []
+    problem = f"{pattern}, and the result keeps their order, so a row's position reveals its true label"
+    return [_question(f"{problem}; shuffle first with X, y = sklearn.utils.shuffle(X, y), without a seed", "y")]
+
+
+def _about_rare_classes(classes: npt.NDArray[Any] | None, labels: Ids) -> list[Finding]:
+    if classes is None or not (rare := classes[np.bincount(labels) < _LEAST_CLASS].tolist()):
+        return []
+    which = f"the classes {reprlib.repr(rare)} have" if rare[1:] else f"the class {reprlib.repr(rare[0])} has"
+    problem = f"{which} fewer than {_LEAST_CLASS} rows, and the result would show that somebody has such a label"
+    return [_question(f"{problem}; join rare classes, or give classes=[...] with all that were possible", "y")]
+
+
+def _about_copies(columns: PublicColumns, index: Floats | None, labels: Ids) -> list[Finding]:
+    """Finds rows that were drawn several times. Among a few categories, only a frame's index tells them from chance."""
+    hashes = columns.hashes()
+    copies = _count_copies(columns.whole(columns.names), hashes, labels)
+    if not copies and index is not None:
+        with_index = row_hashes([hashes.astype(np.float64), index])
+        copies = _count_copies(chain(columns.whole(columns.names), [index]), with_index, labels)
+    if not copies:
+        return []
+    text = (
+        f"{counted(copies, 'row')} are copies of others, as after bagging or oversampling, so a label would be released"
+        " several times; give each person one row and resample after the release, or show with peers= that these are"
+        " different people"
+    )
+    return [_question(text, "X")]
+
+
+def _count_copies(columns: Iterable[Floats], hashes: npt.NDArray[np.uint64], labels: Ids) -> int:
+    """Counts the rows that repeat an earlier one and its label. Returns 0 if they are few, or look like strangers.
+
+    Related answers make strangers equal more often than ``equal_rows`` expects. But their labels often differ.
+    """
+    if equal_rows.count_unexplained(columns, hashes) < _LEAST_COPIES:
+        return 0
+    _, first, place = np.unique(hashes, return_index=True, return_inverse=True)
+    is_repeat = first[place] != np.arange(len(labels))
+    earlier, own = labels[first[place]][is_repeat], labels[is_repeat]
+    sizes = np.bincount(labels)
+    if np.count_nonzero(earlier != own) > _OTHER_LABELS * np.sum(1 - sizes[earlier] / len(labels)):
+        return 0
+    copies = np.bincount(own[earlier == own], minlength=len(sizes))
+    return int(copies.sum()) if (copies >= np.maximum(_LEAST_COPIES, _COPIED_SHARE * sizes)).any() else 0
+
+
+def _index_of(X: Any) -> Floats | None:
+    """Returns a frame's index as numbers, if it has a value twice."""
+    has_repeats = getattr(getattr(X, "index", None), "has_duplicates", False)
+    return X.index.factorize()[0].astype(np.float64) if has_repeats else None
+
+
+def _determines(column: npt.NDArray[Any], groups: Ids) -> bool:
+    """Returns whether a column has few values, and all rows with one value are in one group."""
+    values, first, place = np.unique(column, return_index=True, return_inverse=True)
+    return _ROWS_A_VALUE * len(values) <= len(groups) and bool((groups[first][place] == groups).all())

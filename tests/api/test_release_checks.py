@@ -1,0 +1,226 @@
+"""What reveals labels stops a private release from Python, although all warnings are ignored."""
+
+import pickle
+import warnings
+
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+import pytest
+from scipy import sparse
+from sklearn.ensemble import BaggingClassifier
+from sklearn.model_selection import GridSearchCV, KFold, cross_val_score
+from sklearn.pipeline import make_pipeline
+from sklearn.preprocessing import StandardScaler
+from sklearn.utils import resample
+
+from p2p_labeldp import Accountant, ConfigurationError, LabelDPClassifier, release_labels, simulate
+from p2p_labeldp.errors import PrivacyError, PrivacyWarning
+
+ROWS = 240
+RANDOM = np.random.default_rng(0)
+X, Y = RANDOM.normal(size=(ROWS, 2)), RANDOM.permutation(np.arange(ROWS) % 3)
+FRAME = pd.DataFrame(X, columns=["age", "dose"])
+GROUPS = np.arange(ROWS) % 2
+DRAWN = RANDOM.integers(ROWS, size=ROWS)
+OVERSAMPLED = RANDOM.permutation(np.concatenate([np.arange(ROWS), np.flatnonzero(Y == 0)[:20]]))
+ANSWERS = pd.DataFrame(RANDOM.integers(3, size=(ROWS, 2)), columns=["smokes", "drinks"])
+
+
+@pytest.fixture(autouse=True)
+def _warnings_are_ignored():
+    warnings.simplefilter("ignore")
+
+
+def fit(features, labels, *, groups=None, peers=None, **options):
+    return LabelDPClassifier(**options).fit(features, labels, groups=groups, peers=peers)
+
+
+LEAKS = {
+    "sorted": (X, np.sort(Y), {}, "^y: the rows are sorted.*; shuffle"),
+    "in turn": (X, np.arange(ROWS) % 2, {}, "^y: the rows take turns.*; shuffle"),
+    "column": (FRAME.assign(code=Y), Y, {}, r"^X: 'code' alone reveals the label of 100%.* keep=\['code'\]"),
+    "column of an array": (np.column_stack([X, Y == 1]), Y, {}, r"^X: 'x2' alone reveals .* keep=\['x2'\]"),
+    "personal": (FRAME.assign(phone=X[:, 0] * 1e6), Y, {}, r"^X: 'phone' may identify a person.* keep="),
+    "index": (FRAME.sample(frac=1, random_state=0).reset_index(), Y, {}, "^X: 'index' seems to number.* keep="),
+    "index in an array": (FRAME.reset_index().to_numpy(), Y, {}, "^X: 'x0' seems to number the rows.* keep="),
+    "id": (FRAME.assign(patient_id=np.arange(ROWS) * 7), Y, {}, "^X: 'patient_id' seems to number.* keep="),
+    "rare class": (X, np.where(np.arange(ROWS) % 70, Y, 9), {}, "^y: the class 9 has fewer than 5 rows.* classes="),
+    "groups": (X, Y, {"groups": Y}, "^groups: the groups alone reveal the label of 100%.*; form the groups"),
+    "bagging": (X[DRAWN], Y[DRAWN], {}, "^X: .* rows are copies of others.* peers="),
+    "oversampling": (X[OVERSAMPLED], Y[OVERSAMPLED], {}, "^X: 20 rows are copies of others"),
+    "bagged answers": (*resample(ANSWERS, Y, random_state=0), {}, "^X: .* rows are copies of others"),
+}
+
+
+@pytest.mark.parametrize("call", [release_labels, fit])
+@pytest.mark.parametrize("leak", LEAKS)
+def test_a_leak_is_refused_with_its_way_out_and_nothing_is_recorded(call, leak):
+    features, labels, options, sentence = LEAKS[leak]
+    account = Accountant()
+    with pytest.raises(PrivacyError, match=sentence) as caught:
+        call(features, labels, accountant=account, **options)
+    assert not account.parts
+    assert str(pickle.loads(pickle.dumps(caught.value))) == str(caught.value)
+
+
+@pytest.mark.parametrize("leak", LEAKS)
+def test_with_a_seed_nothing_is_refused(leak):
+    features, labels, options, _ = LEAKS[leak]
+    assert len(release_labels(features, labels, seed=0, **options).y) == len(labels)
+
+
+@pytest.mark.parametrize(
+    ("leak", "answer"),
+    [
+        ("column", {"keep": ["code"]}),
+        ("column", {"keep": "co*"}),
+        ("column of an array", {"keep": [2]}),
+        ("column of an array", {"keep": np.array([2])}),
+        ("column of an array", {"keep": ["x2"]}),
+        ("personal", {"keep": ["phone"]}),
+        ("index", {"keep": ["index"]}),
+        ("rare class", {"classes": [0, 1, 2, 9]}),
+        ("bagging", {"peers": range(ROWS)}),
+        ("bagging", {"keep": ["several rows"]}),
+    ],
+)
+def test_each_way_out_leads_to_a_release(leak, answer):
+    features, labels, _, _ = LEAKS[leak]
+    assert np.array_equal(release_labels(features, labels, **answer).X, features)
+
+
+def test_one_error_has_all_reasons_and_keeping_another_column_answers_none():
+    with pytest.raises(PrivacyError, match=r"2 questions: .* sorted .* 'code' alone reveals"):
+        release_labels(FRAME.assign(code=np.sort(Y)), np.sort(Y), keep=["age"])
+
+
+@pytest.mark.parametrize("seed", [None, 0])
+@pytest.mark.parametrize("keep", [["agee"], [2], [-1], [True], [0.0], ["z*"]], ids=str)
+def test_a_wrong_name_in_keep_is_refused(keep, seed):
+    with pytest.raises(
+        ConfigurationError, match=r"^keep: .* is not a column of X; give a name among \['age', 'dose'\]"
+    ):
+        release_labels(FRAME, Y, keep=keep, seed=seed)
+
+
+def among_words(column):
+    words = sparse.random(ROWS, 2000, density=0.02, random_state=0)
+    return sparse.hstack([words, sparse.csr_matrix(column[:, None] * 1.0), words], format="csr")
+
+
+WARDS = np.where((Y == 0) & (X[:, 0] > -0.3), RANDOM.integers(20, 30, ROWS), RANDOM.integers(20, size=ROWS))
+FORMS = {
+    "texts": (FRAME.assign(finding=np.array(["a", "b", "c"])[Y]), "'finding' alone reveals"),
+    "many categories": (FRAME.assign(ward=[f"ward {one}" for one in WARDS]), "'ward' alone reveals"),
+    "a number beside texts": (FRAME.assign(town="Ulm", level=Y + RANDOM.random(ROWS)), "'level' alone reveals"),
+    "gaps": (FRAME.assign(stage=np.where(Y == 0, 0, np.nan)), "'stage' alone reveals"),
+    "addresses": (FRAME.assign(to=[f"p{i % 9}@example.org" for i in range(ROWS)]), "'to' may identify"),
+    "codes": (FRAME.assign(kit=[f"K{i:03}" for i in range(ROWS)]), "'kit' seems to number"),
+    "series": (pd.Series(Y), "'x0' alone reveals"),
+    "mapping": ({"age": X[:, 0], "code": Y}, "'code' alone reveals"),
+    "arrow": (pa.table({"age": X[:, 0], "code": Y}), "'code' alone reveals"),
+    "images": (np.column_stack([X, Y, X[:, 0]]).reshape(ROWS, 2, 2), "'x2' alone reveals"),
+    "sparse": (among_words(Y == 1), "'x2000' alone reveals"),
+    "sparse values": (among_words(Y + 1), "'x2000' alone reveals"),
+}
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_with_groups_features_of_any_form_are_checked(form):
+    features, sentence = FORMS[form]
+    with pytest.raises(PrivacyError, match=sentence):
+        release_labels(features, Y, groups=GROUPS)
+
+
+def test_a_sparse_column_can_be_kept_and_copied_sparse_rows_are_found():
+    assert len(release_labels(among_words(Y == 1), Y, groups=GROUPS, keep=[2000]).y) == ROWS
+    with pytest.raises(PrivacyError, match="copies of others"):
+        release_labels(among_words(GROUPS)[DRAWN], Y[DRAWN], groups=GROUPS)
+
+
+@pytest.mark.parametrize(
+    "features",
+    [
+        X,
+        None,
+        among_words(GROUPS),
+        sparse.csr_array((ROWS, 3)),
+        np.zeros((ROWS, 1)),
+        [f"the text {i}" for i in range(ROWS)],
+        [np.zeros((2, 2 + i % 2)) for i in range(ROWS)],
+        np.where(X > 2, np.inf, X),
+    ],
+    ids=lambda features: type(features).__name__,
+)
+def test_harmless_features_of_any_form_pass_in_silence(features):
+    warnings.simplefilter("error")
+    assert release_labels(features, Y, groups=GROUPS).X is features
+
+
+def test_features_of_other_rows_are_refused():
+    with pytest.raises(ConfigurationError, match=r"^X: 100 rows given for 240 labels"):
+        release_labels(X[:100], Y, groups=GROUPS)
+
+
+@pytest.mark.parametrize(
+    "features",
+    [
+        ANSWERS,
+        ANSWERS.set_axis(np.arange(ROWS) % (ROWS // 2)),
+        np.column_stack([np.arange(ROWS) % 40 + i for i in range(3)]),
+        np.vstack([X[:-2], X[:2]]),
+    ],
+    ids=["few categories", "two joined frames", "related answers", "two equal rows"],
+)
+def test_rows_that_can_be_equal_by_chance_are_released(features):
+    assert len(release_labels(features, Y, groups=GROUPS).y) == ROWS
+
+
+@pytest.mark.medium
+def test_groups_may_be_a_column_that_is_kept():
+    ward = np.where(Y == 0, GROUPS, 0)
+    frame = FRAME.assign(ward=ward, code=Y * 2 + GROUPS)
+    for groups, keep in ((ward, ["ward", "code"]), (Y, ["code", "ward"])):
+        assert len(release_labels(frame, Y, groups=groups, keep=keep).y) == ROWS
+        assert simulate(frame, Y, groups=groups, settings={"data.keep": keep}).result.peers
+    with pytest.raises(PrivacyError, match="the groups alone"):
+        release_labels(frame.drop(columns="code"), Y, groups=Y, keep="*")
+
+
+@pytest.mark.parametrize(
+    "rows", [FRAME, FRAME["age"], FRAME.set_index("dose", append=True)], ids=["frame", "series", "2"]
+)
+def test_the_released_rows_have_a_new_index_and_the_given_ones_keep_theirs(rows):
+    shuffled = rows.sample(frac=1, random_state=0)
+    index = shuffled.index.copy()
+    released = release_labels(shuffled, Y, groups=GROUPS).X
+    assert released.index.equals(pd.RangeIndex(ROWS))
+    assert np.array_equal(released, shuffled)
+    assert shuffled.index.equals(index)
+
+
+@pytest.mark.medium
+def test_the_tools_of_scikit_learn_pass_the_refusal_on():
+    model = LabelDPClassifier()
+    with pytest.raises(ValueError, match="the rows are sorted"):  # all fits have failed
+        cross_val_score(model, X, np.sort(Y), cv=KFold(3, shuffle=True, random_state=0))
+    with pytest.raises(PrivacyError, match="the rows are sorted"):
+        GridSearchCV(model, {"epsilon": [1.0]}, cv=3, error_score="raise").fit(X, np.sort(Y))
+    assert not model.accountant_.parts
+
+
+@pytest.mark.medium
+def test_an_ensemble_cannot_give_a_private_classifier_its_seed():
+    model = LabelDPClassifier()
+    for member in (model, make_pipeline(StandardScaler(), model)):
+        with pytest.raises(PrivacyError, match=r"put it inside, as in LabelDPClassifier\(BaggingClassifier"):
+            BaggingClassifier(member).fit(X, Y)
+    assert not model.accountant_.parts
+    assert len(LabelDPClassifier(BaggingClassifier()).fit(X, Y).predict(X)) == ROWS
+    assert len(BaggingClassifier(model.set_params(random_state=0), n_estimators=2).fit(X, Y).predict(X)) == ROWS
+
+
+def test_a_seeded_fit_warns_that_it_has_no_privacy():
+    with pytest.warns(PrivacyWarning, match="random_state is set, so this fit is not private"):
+        LabelDPClassifier(random_state=42).fit(X, Y)
