@@ -229,8 +229,7 @@ def _of_file(data: str | Path, y: Any, label: Any) -> DataArguments:
     name = str(data).lower()
     if label is None:
         if name.endswith(TABLE_SUFFIXES):
-            with renaming_field({"data.csv": "data"}):
-                raise _without_label(user_tables.read(data).names)
+            raise _without_label(_columns_in(data))
         return DataArguments(y=y, file=data)
     _check_label(label, allowed=str)
     if name.endswith(_CONFIGURATION_SUFFIXES) or data in configs.known():
@@ -250,11 +249,20 @@ def _check_label(label: object, *, allowed: Any) -> None:
         )
 
 
+def _columns_in(file: str | Path) -> Sequence[str]:
+    """Returns none if the file is not UTF-8, because the settings of the call may well name its encoding."""
+    try:
+        with renaming_field({"data.csv": "data"}):
+            return user_tables.read(file).names
+    except ConfigurationError as exc:
+        if exc.field != "data.encoding":
+            raise
+        return ()
+
+
 def _without_label(columns: Sequence[Any]) -> ConfigurationError:
-    return ConfigurationError(
-        f"missing; name the column whose values are to be protected; the table has {_listed(list(columns))}",
-        field="label",
-    )
+    listed = f"; the table has {_listed(list(columns))}" if len(columns) else ""
+    return ConfigurationError(f"missing; name the column whose values are to be protected{listed}", field="label")
 
 
 def _listed(columns: Sequence[Any]) -> str:

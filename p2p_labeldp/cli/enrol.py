@@ -6,7 +6,7 @@ import json
 import os
 import re
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -14,10 +14,8 @@ from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.network.options import bytes_of, keys_in, keys_of, peer_id
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.user_io.wording import as_typed, counted
-
-if TYPE_CHECKING:
-    from p2p_labeldp.network.saved_mails import EmailPart
+from p2p_labeldp.user_io import decoding
+from p2p_labeldp.user_io.wording import counted
 
 HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id
@@ -27,11 +25,11 @@ enrolments of all members. `keygen` creates the enrolment key, like any other ke
 An enrolment admits one peer id. It does not identify a person: with ten enrolments, one person can run ten peers.
 
 Without --out, the command prints the enrolment as one line. Send the line or the file to the peer's owner. The dialogue
-of `peer` and its option --enrolment take both forms, and find either in a saved mail too.
+of `peer` and its option --enrolment take both forms.
 
-PEER_ID can also be a folder with one file for each peer, such as alice.id, which holds the id that keygen printed. A
-saved mail works too. The command then writes alice.enrolment and so on into the folder --out. It writes nothing if an
-id occurs twice. Run it again when more ids have arrived.
+PEER_ID can also be a folder with one file for each peer, such as alice.id, which holds the id that keygen printed. If
+an id came by mail, copy it into such a file. The command then writes alice.enrolment and so on into the folder --out.
+It writes nothing if an id occurs twice. Run it again when more ids have arrived.
 
 Example:
 
@@ -42,8 +40,9 @@ Example:
     p2p-labeldp enrol ids --key enrolment.key --out enrolments
 """
 _FIELD = "PEER_ID"
-_LONGEST_BYTES = 1 << 18  # a long mail in UTF-16
-_MAX_ID_FILE_BYTES = 1 << 10  # a longer binary attachment is a picture or a document, which can contain digests
+_LONGEST_BYTES = 1 << 18
+_FIELD_OF_A_MAIL = re.compile(r"(?im)^(subject|received|message-id|mime-version|content-type):")
+"""A saved mail can have its id in base64, and 64 other digits in plain sight: a digest, or an attached secret key."""
 _ID_IN_A_TEXT = re.compile("(?<![0-9a-z=/])[0-9a-f]{64}(?![0-9a-z@])", re.IGNORECASE)
 """An address, a link or a setting does not count, because a reply can quote the learner's instructions."""
 _OTHER_FILES = (".key", ".state", ".state-wal", ".used", ".enrolment", "thumbs.db", "desktop.ini")
@@ -139,16 +138,23 @@ def _read_ids(folder: Path, *, signer: bytes) -> tuple[dict[str, bytes], list[st
 
 
 def _id_in(file: Path) -> bytes:
-    """Returns the id in a file, which can also be a saved mail. No error shows its content, as that may be secret."""
-    from p2p_labeldp.network import saved_mails, secret_or_id
+    """Returns the id in a file. No error shows its content, as that may be secret."""
+    from p2p_labeldp.network import secret_or_id
 
     with refusing_path(file, "read", field=_FIELD), file.open("rb") as opened:
         content = opened.read(_LONGEST_BYTES)
-    parts = saved_mails.parts_of(content)
-    ids = _ids_in_mail(parts) if parts else _ids_in_text(content.decode("latin-1"), is_file=True)
+    try:
+        text = decoding.text_of(content)
+    except decoding.WrongEncoding as why:
+        problem = f"{str(file)!r} can't be read: {why}; {decoding.SAVE_AS_UTF8}"
+        raise ConfigurationError(f"{problem}; if it is a saved mail, copy the id into a file", field=_FIELD) from None
+    if _FIELD_OF_A_MAIL.search(text):
+        problem = f"{str(file)!r} is a saved mail; copy the id into a file, and move the mail out of the folder"
+        raise ConfigurationError(problem, field=_FIELD)
+    ids = _ids_in(text)
     if not ids:
         problem = f"{str(file)!r} holds no id of 64 hexadecimal digits; correct the file, or move it out of the folder"
-        raise ConfigurationError(f"{problem}; if a mail shows the id, copy it into a file", field=_FIELD)
+        raise ConfigurationError(problem, field=_FIELD)
     if len(ids) > 1:
         raise ConfigurationError(f"{str(file)!r} holds {len(ids)} ids; keep only that of its owner", field=_FIELD)
     found_id = ids.pop()
@@ -156,18 +162,7 @@ def _id_in(file: Path) -> bytes:
     return found_id
 
 
-def _ids_in_mail(parts: list[EmailPart]) -> set[bytes]:
-    """Returns the ids in the subject, the text and the attachments. An attached key looks like one, and is left out."""
-    ids: set[bytes] = set()
-    for part in parts:
-        can_hold_id = part.is_text or len(part.content) <= _MAX_ID_FILE_BYTES
-        if can_hold_id and not part.file_name.lower().removesuffix(".txt").endswith(_OTHER_FILES):
-            ids |= _ids_in_text(part.text, is_file=bool(part.file_name))
-    return ids
-
-
-def _ids_in_text(text: str, *, is_file: bool) -> set[bytes]:
-    """Returns the ids in a text. A file can also be its owner's address."""
-    text = as_typed(text)
-    bare_id = bytes_of(text.partition("@")[0] if is_file else text)
+def _ids_in(text: str) -> set[bytes]:
+    """Returns the ids in the text of a file, which can also be its owner's address."""
+    bare_id = bytes_of(text.partition("@")[0].strip())
     return {bare_id} if bare_id else set(map(bytes.fromhex, _ID_IN_A_TEXT.findall(text)))

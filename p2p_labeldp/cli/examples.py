@@ -14,6 +14,7 @@ from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data.datasets.split import Split
+from p2p_labeldp.data.user_tables.files import encodings
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.reports.terminal import layout
 
@@ -43,7 +44,7 @@ def _read_rows(options: ExamplesOptions) -> Split:
     fields = {**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": options.number_option}
     if options.csv is None:
         fields["data.csv"] = "TABLE"
-    with misplaced.without_reading_options(), renaming_field(fields):
+    with misplaced.without_reading_options(), renaming_field(fields), encodings.without_option("data.csv"):
         labels = [*(options.earlier or {}).get("--label", ()), options.label]
         source = sources.of_values({"data": {**data, "peers": options.number}})
         resolved = resolve(source, [ConfigChange("data.label", label, "--label") for label in labels], _ENTRY)

@@ -49,7 +49,7 @@ class Data(Section, frozen=True, kw_only=True):
     """
 
     encoding: Annotated[str | None, Text()] = None
-    """Encoding of a text file, by any name that Python knows, such as ``utf-8``. By default it is detected."""
+    """Encoding of a text file, by any name that Python knows, such as ``cp1252``. By default it is UTF-8."""
 
     read: Annotated[tuple[str, ...], Texts()] = ()
     """Corrections to how the table is read, in the forms of ``--read``; see docs/guide/tables.md#answer-questions."""

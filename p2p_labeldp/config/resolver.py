@@ -44,6 +44,7 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.sources import ConfigSource
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.wording import as_typed
 
 _BUNDLED_SEED = 0
@@ -175,6 +176,8 @@ def _check(tree: dict[str, Any], names: Mapping[str, str], call: RefusedInvocati
     policy = tree.get("policy")
     if isinstance(policy, dict) and isinstance(policy.get("enrolment_key"), str):
         policy["enrolment_key"] = as_typed(policy["enrolment_key"])
+        if advice := decoding.about_argument(policy["enrolment_key"]):
+            raise ConfigurationError(f"an id is needed{advice}", field="policy.enrolment_key")
     if isinstance(tree.get("data"), dict):
         tree["data"] = spellings.like_options(tree["data"])
     key_checks.check(tree, names, call)

@@ -1,13 +1,12 @@
 """Reads the short text files that users write: configurations, and descriptions of studies."""
 
-import codecs
-import io
 import re
 import tomllib
 from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.errors import BACKSLASH_REMEDY, ConfigurationError, about_backslashes
+from p2p_labeldp.user_io import decoding
 
 _DEEP = re.compile(r"""(?:\.[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+){32}""")
 """A key of so many parts. The time and memory of ``tomllib`` grow with the square of their number."""
@@ -16,19 +15,24 @@ _PATH_BACKSLASH = re.compile(r'\\(?!"[^"\n]*+")')
 
 
 def read(file: str | Path, *, field: str, most: int = 1 << 20) -> str:
-    """Returns at most ``most`` characters of UTF-8, or of UTF-16 as PowerShell writes it, without a byte order mark."""
+    """Returns at most ``most`` characters of a UTF-8 file, with the line ends of Unix."""
+    too_long = ConfigurationError(f"{str(file)!r} is too long; the maximum is {most} characters", field=field)
+    most_bytes = 4 * (most + 1)
     try:
-        with open(file, "rb") as raw:
-            wide = raw.peek(2).startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-            with io.TextIOWrapper(raw, encoding="utf-16" if wide else "utf-8-sig") as opened:
-                text = opened.read(most + 1)
-    except (OSError, ValueError) as exc:
-        why = getattr(exc, "strerror", "no UTF-8 text")
+        with open(file, "rb") as opened:
+            data = opened.read(most_bytes + 1)
+        if len(data) > most_bytes:
+            raise too_long
+        text = re.sub(r"\r\n?", "\n", decoding.text_of(data))
+    except decoding.WrongEncoding as exc:
+        raise ConfigurationError(f"{str(file)!r} can't be read: {exc}; {decoding.SAVE_AS_UTF8}", field=field) from exc
+    except (OSError, ValueError) as exc:  # the latter for a name with a zero
+        why = getattr(exc, "strerror", exc)
         raise ConfigurationError(
             f"{str(file)!r} can't be read: {why}{about_backslashes(str(file))}", field=field
         ) from exc
     if len(text) > most:
-        raise ConfigurationError(f"{str(file)!r} is too long; the maximum is {most} characters", field=field)
+        raise too_long
     return text
 
 

@@ -5,13 +5,12 @@ line with the size of the graph can come first. A file that could be something e
 refused, because a misread graph would still give a plausible run.
 """
 
-import codecs
 import re
 from pathlib import Path
 from typing import NamedTuple
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.user_io import user_paths
+from p2p_labeldp.user_io import decoding, user_paths
 
 _NUMBER = re.compile(r"\+?[0-9]{1,15}(?:[.,][0-9]{0,20})?(?:[eE][+-]?[0-9]{1,2})?")  # NumPy writes 23 as 2.3e+01
 _COLUMNS = (("source", "target"), ("from", "to"), ("src", "dst"), ("u", "v"))
@@ -48,10 +47,10 @@ def _lines(path: str) -> list[_Line]:
     """Returns the lines that have cells. Comments, and the attributes that networkx writes in braces, are cut off."""
     with refusing_path(path, "read", field="topology.path"):
         raw = Path(user_paths.resolved(path, field="topology.path")).read_bytes()
-    wide = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    text = raw.decode("utf-16" if wide else "utf-8-sig", errors="replace")  # only titles can have other letters
-    if "\0" in text:
-        raise _error(f"{path!r} can't be read: it is not a text file; unpack it, or save it as CSV")
+    try:
+        text = decoding.text_of(raw)
+    except decoding.WrongEncoding as exc:
+        raise _error(f"{path!r} can't be read: {exc}; unpack it if it is packed, or {decoding.SAVE_AS_UTF8}") from exc
     lines = []
     for number, line in enumerate(text.splitlines(), start=1):
         content = re.split(r'[#%]|"?\{', line, maxsplit=1)[0].strip()

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.wording import straightened, without_invisible
 
 _FORM = '{"features": {"name": value, ...}, "label": "class"}'
@@ -113,10 +114,10 @@ def _parse_example(data: bytes) -> dict[str, Any]:
     for start, kind in _DOCUMENTS.items():
         if re.match(start, data):
             raise _Invalid(f"it is {kind}")
-    try:  # Windows editors and PowerShell write a byte order mark, or UTF-16
-        text = data.decode(json.detect_encoding(data))
-    except UnicodeError:
-        raise _Invalid("it is not UTF-8 text; save it in that encoding") from None
+    try:
+        text = decoding.text_of(data)
+    except decoding.WrongEncoding as why:
+        raise _Invalid(f"{why}; {decoding.SAVE_AS_UTF8}") from None
     if not text.strip():
         raise _Invalid(f"it is empty; it must be {_FORM}")
     content = _json_in(text)

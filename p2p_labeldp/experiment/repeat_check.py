@@ -16,6 +16,7 @@ from p2p_labeldp.config.saved_runs import SavedResult, SavedSettings
 from p2p_labeldp.data import joined_rows
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_description import quote_list
+from p2p_labeldp.data.user_tables.files.encodings import ENCODING
 from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.experiment import fitted_clusters
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
@@ -45,9 +46,12 @@ def check_seed(
     if not resolved.has_saved_seed or saved is None or saved.result is None:
         return
     read = read_updates if saved.is_of_updates else _read_labels
+    added_encoding = _added_encoding(resolved)
     try:
-        peers, reading = read(from_mapping(saved.values))
+        peers, reading = read(from_mapping({**saved.values, "data": {**saved.values["data"], **added_encoding}}))
     except ConfigurationError as exc:
+        if exc.field == ENCODING:
+            raise
         raise _other_table(resolved, "the saved run's settings do not fit its table") from exc
     if peers != saved.result.peers:
         raise _other_table(resolved, f"there are {peers:,} peers, but the saved run had {saved.result.peers:,}")
@@ -56,10 +60,23 @@ def check_seed(
         return
     misread = _misread_lists(saved, reading)
     if _outline(reading, without=misread) != _outline(then, without=misread):
+        if added_encoding:
+            raise ConfigurationError(
+                f"{resolved.config.data.encoding!r} given; the columns then differ from those of the saved run, whose"
+                " seed protects no label; give the encoding that it has used, which its notes name, or for a private"
+                f" run, name {resolved.config.data.csv!r} with --csv",
+                field=ENCODING,
+            )
         raise _other_table(resolved, "the columns differ from those of the saved run")
     if misread:
         problem = f"the version of the saved run has misread the cells of {quote_list(misread)}"
         warn_caller([f"{problem}, so this run has other features and results"], UserWarning)
+
+
+def _added_encoding(resolved: Resolved) -> dict[str, str]:
+    """Returns the key ``encoding`` if only the repeat has it. Versions up to 0.15.0 detected it, and saved none."""
+    saved, encoding = resolved.source.saved, resolved.config.data.encoding
+    return {"encoding": encoding} if encoding and saved and not saved.values["data"].get("encoding") else {}
 
 
 def _saved_reading(saved: SavedSettings) -> TableReading | None:
@@ -151,7 +168,8 @@ def _version_of(saved: SavedResult) -> str:
 
 def _comparable(resolved: Resolved) -> SavedResult | None:
     saved = resolved.source.saved
-    if saved is None or saved.had_real_peers or resolved.seed != saved.seed or resolved.names.keys() - {"data.csv"}:
+    changed_keys = resolved.names.keys() - {"data.csv", *(f"data.{key}" for key in _added_encoding(resolved))}
+    if saved is None or saved.had_real_peers or resolved.seed != saved.seed or changed_keys:
         return None
     table = own_table(resolved.config)
     has_other_features = table is not None and table.reading is not None and _misread_lists(saved, table.reading)

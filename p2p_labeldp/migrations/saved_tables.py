@@ -30,6 +30,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
 from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.columns.refusals import gives_no_rating
 from p2p_labeldp.data.user_tables.files import file_kinds, table_files
+from p2p_labeldp.data.user_tables.files.encodings import ENCODING
 from p2p_labeldp.data.user_tables.files.statistics_files import read_statistics_file
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.second_header import without_second_header
@@ -108,7 +109,11 @@ def _options_up_to_0_13(
     if reading is not None:
         _leave_out_unused(data, Rows.of_header(reading.frame_names), reading)
     if is_public and os.path.isfile(data["csv"]):  # a pipe can be read only once
-        return _compare_with_table(data, reading, knew_second_header=knew_second_header)
+        try:
+            return _compare_with_table(data, reading, knew_second_header=knew_second_header)
+        except ConfigurationError as exc:
+            if exc.field != ENCODING:  # the run has detected it, and the repeat may name it
+                raise
     return () if reading is None else tuple(_options_without_table(reading))
 
 

@@ -12,7 +12,7 @@ manifest_request.py      asks the learner for the manifest, and for the descript
 manifest_wait.py         how long a peer asks; scout.py limits how many peers ask at once
 simulated_faults.py      what a peer of a local run does on a bad network
 secret_or_id.py          notices an id that is given as a key, and a key that is given as an id
-enrolment_files.py       finds a peer's enrolment in a file, or in a mail, which saved_mails.py decodes
+enrolment_files.py       finds a peer's enrolment in a file
 own_features.py          converts or checks the row of a peer's owner with that description
 peer_causes.py           says why a peer did not report; visits.py says when it must come back
 earlier_flips.py         warns that a peer will send a label that it has flipped before

@@ -1,23 +1,21 @@
 """Finds a peer's enrolment in what its owner was sent, and says what is wrong if it is not there.
 
 ``enrol`` writes an enrolment as a binary file, or prints it as a line of hexadecimal digits. That line reaches the peer
-through mail programs, editors and shells, which wrap it, quote it, change its encoding and put other text around it.
+through mail programs, editors and shells, which wrap it, quote it and put other text around it.
 The search can be generous about all this, because only a valid signature makes an enrolment of what it finds.
 """
 
-import quopri
 import re
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.user_tables.files import encodings
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
-from p2p_labeldp.network import saved_mails
 from p2p_labeldp.protocol import admission
+from p2p_labeldp.user_io import decoding
 
-MAX_BYTES = 1 << 18  # enough for a long mail in UTF-16; a forged file of this size is refused within seconds
+MAX_BYTES = 1 << 18  # enough for the lines of many peers; a forged file of this size is refused within seconds
 
 _LINE = re.compile("(?=(01[0-9a-f]{192}91c420[0-9a-f]{64}))")
 """An envelope's version, key and signature, and the id in MessagePack. Matches can overlap, because the words of a
@@ -27,7 +25,7 @@ _LINE_BREAK = re.compile(r"\\[rn]|[^0-9a-z]")
 _PART_OF_A_LINE = re.compile("[0-9a-f]{100}")  # longer than an id
 _ID = re.compile("[0-9a-f]{64}")
 _ASK_AGAIN = "ask the enrolling party for the line that `p2p-labeldp enrol` prints for your id"
-_TAKE_IT_OUT = "; if a mail shows it, copy the line into a file, or save the attachment"
+_TAKE_IT_OUT = "; a saved mail is not decoded, so if a mail shows it, copy the line into a file, or save the attachment"
 
 
 class SignedEnrolment(NamedTuple):
@@ -45,15 +43,14 @@ def read(file: Path) -> bytes:
 
 
 def find_all(content: bytes) -> list[SignedEnrolment]:
-    """Returns the different enrolments in a binary file, a text or a saved mail, whichever peers they are for."""
+    """Returns the different enrolments in a binary file or a text, whichever peers they are for."""
     if len(content) > MAX_BYTES:
         return []
-    parts = saved_mails.parts_of(content)
-    texts = {*_readings_of(content), *(part.text for part in parts)}
-    lines = [line for text in sorted(texts) for line in _LINE.findall(_without_line_breaks(text))]
-    files = [content, *(part.content for part in parts)]
+    lines = []
+    with suppress(decoding.WrongEncoding):
+        lines = _LINE.findall(_without_line_breaks(decoding.text_of(content)))
     found = []
-    for envelope in dict.fromkeys([*files, *map(bytes.fromhex, lines)]):
+    for envelope in dict.fromkeys([content, *map(bytes.fromhex, lines)]):
         with suppress(ProtocolError):
             signer, peer = admission.signer_of(envelope, Keys(bytes(32)))  # any key can verify
             found.append(SignedEnrolment(envelope, signer, peer))
@@ -84,13 +81,6 @@ def find_own(content: bytes, *, peer: bytes, name: str, field: str) -> SignedEnr
     raise ConfigurationError(f"{name} {problem}", field=field)
 
 
-def _readings_of(content: bytes) -> list[str]:
-    """Returns what a text can mean. A piece of a mail's source has no header that says how it is encoded."""
-    text = encodings.text_of(content, None)
-    unquoted = quopri.decodestring(text.encode()).decode("latin-1")
-    return [text, unquoted, saved_mails.without_markup(text), saved_mails.without_markup(unquoted)]
-
-
 def _without_line_breaks(text: str) -> str:
     return _LINE_BREAK.sub("", text.lower())
 
@@ -98,8 +88,10 @@ def _without_line_breaks(text: str) -> str:
 def _what_it_is_instead(content: bytes) -> str:
     if len(content) > MAX_BYTES:
         return f", because it is larger than {MAX_BYTES >> 10} KiB"
-    mail_text = "".join(part.text for part in saved_mails.parts_of(content))
-    text = _without_line_breaks(mail_text) or _without_line_breaks(encodings.text_of(content, None))
+    try:
+        text = _without_line_breaks(decoding.text_of(content))
+    except decoding.WrongEncoding as why:
+        return f": {why}; if it has the line, {decoding.SAVE_AS_UTF8}"
     if not text:
         return ", because it is empty"
     if _PART_OF_A_LINE.search(text):

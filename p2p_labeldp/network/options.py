@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
+from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.remedies import with_options
 from p2p_labeldp.user_io.wording import as_typed
 
@@ -47,7 +48,12 @@ def keys_of(file: str) -> tuple[bytes, str]:
     secret_or_id.check_name(file, field="--key")
     if_missing = f"if you have no key yet, create one with `p2p-labeldp keygen {shlex.quote(str(file))}`"
     with refusing_path(file, "read", field="--key", if_missing=if_missing), Path(file).open("rb") as opened:
-        secret = bytes_of(as_typed(opened.read(_MAX_KEY_FILE_BYTES).decode("latin-1")))
+        content = opened.read(_MAX_KEY_FILE_BYTES)
+    try:
+        secret = bytes_of(decoding.text_of(content).strip())
+    except decoding.WrongEncoding as why:  # a new key would lose the ledger of this one
+        problem = f"{file!r} is not a key file: {why}; if an editor has saved your key, {decoding.SAVE_AS_UTF8}"
+        raise ConfigurationError(problem, field="--key") from None
     if secret is None:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
     secret_or_id.check_secret(secret, Path(file), field="--key")
@@ -196,7 +202,8 @@ def peer_id(text: str, *, field: str) -> bytes:
     text = as_typed(text)
     peer_id = bytes_of(text.partition("@")[0])
     if peer_id is None:
-        raise ConfigurationError(f"{text[:200]!r} given; an id of 64 hexadecimal digits is needed", field=field)
+        problem = f"{text[:200]!r} given; an id of 64 hexadecimal digits is needed"
+        raise ConfigurationError(problem + decoding.about_argument(text), field=field)
     secret_or_id.check_id(peer_id, field=field)
     return peer_id
 

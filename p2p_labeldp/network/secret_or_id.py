@@ -8,6 +8,7 @@ arguments, and in the small files nearby, because ``keygen NAME.key > NAME.id`` 
 proved to be a mistake is refused. What only has a suspicious name gets a warning.
 """
 
+import binascii
 import os
 import re
 from collections.abc import Iterable, Iterator
@@ -25,6 +26,8 @@ _MAX_ENTRIES = 200  # of each folder, so that a program with thousands of keys s
 _MAX_SUBFOLDERS = 20
 _MAX_FILE_BYTES = 140  # 64 digits in UTF-16, with a byte order mark and a line end
 _DIGITS = re.compile("[0-9a-fA-F]{64}")
+_BESIDE_DIGITS = b"\0\xef\xbb\xbf\xff\xfe"
+"""Bytes of UTF-16 and of byte order marks. A file that no command would read can still prove a mistake."""
 _NAME_OF_AN_ID = re.compile(r"(?:^|[._-])(?:id|pub|public)(?:\.txt)?$", re.IGNORECASE)
 _ID_IS_PUBLIC = "an id is public, so anyone could act as this party and undo its privacy"
 _GIVE_THE_ID = "keep the secret to yourself, and give the id that `p2p-labeldp keygen` printed"
@@ -90,11 +93,11 @@ def _find_nearby_key_files(file: Path | None = None) -> Iterator[tuple[Path, byt
         for name in dict.fromkeys([file, file.resolve()] if file.is_symlink() else [file]):
             paths += [name.parent / f"{name.stem}.key", name.parent / name.stem, *_list_folder(name.parent)]
     for path in dict.fromkeys([*paths, *here, *(path for folder in folders for path in _list_folder(folder))]):
-        with suppress(OSError, UnicodeError):
+        with suppress(OSError, binascii.Error):
             if 64 <= path.stat().st_size <= _MAX_FILE_BYTES and path.is_file():
-                text = as_typed(path.read_bytes().decode("latin-1"))
-                if _DIGITS.fullmatch(text):
-                    yield path, bytes.fromhex(text)
+                digits = path.read_bytes().translate(None, _BESIDE_DIGITS).strip()
+                if len(digits) == 64:
+                    yield path, binascii.unhexlify(digits)
 
 
 def _list_folder(folder: Path) -> list[Path]:

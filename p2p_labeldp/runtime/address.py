@@ -13,6 +13,7 @@ import msgspec
 
 from p2p_labeldp.crypto.identity import ID_BYTES
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.wording import as_typed
 
 # Given the id of an authenticated sender and a body, returns the body of the reply, at once.
@@ -161,6 +162,8 @@ def explain_url_parts(text: str) -> str:
 
 
 def _hint(text: str) -> str:
+    if advice := decoding.about_argument(text):
+        return advice
     if advice := explain_url_parts(text):
         return f"; {advice}"
     return "; write an IPv6 address as in [::1]:7800" if text.count(":") > 1 else ""

@@ -1,6 +1,7 @@
 """What all layers need for a user's input and output: arguments, sentences and files.
 
 - ``plain_values`` converts NumPy numbers, lists and paths in arguments; ``user_paths`` resolves the ``~`` of a path
+- ``decoding``: the one place where the bytes of a user's file become text
 - ``meanings``: the words that users try for our settings, from which all hints are made
 - ``unknown_arguments``: what to write in place of an argument that does not exist
 - ``wording``: counts and times as text; ``remedies``: sentences that name an option

@@ -15,8 +15,6 @@ MOST_SILENT_SECONDS = 15.0
 LINE_COLUMNS = 66
 """Width of a learner's lines in Compose. With the name that ``up`` puts before each, they fit into 80 columns."""
 
-# A byte order mark as Python sees it: decoded, undecodable in an argument, read as Latin-1, or replaced.
-_MARKS = "\ufeff|\udcff\udcfe|\udcfe\udcff|\udcef\udcbb\udcbf|\xff\xfe|\xfe\xff|\xef\xbb\xbf|\ufffd{2,3}"
 _STRAIGHT = str.maketrans({
     **dict.fromkeys("\u2018\u2019\u201a\u201b\u2039\u203a\u2032\u02bc\u00b4`", "'"),
     **dict.fromkeys("\u201c\u201d\u201e\u201f\u00ab\u00bb\u2033\uff02", '"'),
@@ -43,12 +41,11 @@ def straightened(text: str) -> str:
 
 
 def as_typed(text: str) -> str:
-    """Returns an id or address without what a file adds to it: a byte order mark, a line end and the zeros of UTF-16.
+    """Returns an id or address without what a UTF-8 file adds to it: a byte order mark and a line end.
 
-    Users write ``$(cat learner.id)@HOST:PORT``, and a file from Windows brings all three along.
+    Users write ``$(cat learner.id)@HOST:PORT``, and a file from Windows brings both along.
     """
-    without_marks = re.sub(f"\0|{_MARKS}", "", text)
-    return re.sub(r"[\r\n]+(?=[@:])", "", without_marks).strip()
+    return re.sub(r"\ufeff|[\r\n]+(?=[@:])", "", text).strip()
 
 
 def counted(number: int, thing: str, *, separators: bool = False) -> str:

@@ -30,7 +30,7 @@ def told(capsys):
     return call
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])  # the last two as PowerShell writes them
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_printed_configuration_is_the_bundled_one(told, encoding):
     for name in config.known():
         printed = told(f"configs {name}")

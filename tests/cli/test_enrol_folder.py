@@ -23,7 +23,7 @@ def _folder(tmp_path, monkeypatch, capsys):
 
 def test_each_id_gets_an_enrolment_also_if_it_arrives_later(capsys):
     assert main(ENROL) == 0
-    Path("ids/bob.m.id.txt").write_text(f"{BOB}\r\n", encoding="utf-16")
+    Path("ids/bob.m.id.txt").write_text(f"{BOB}\r\n", encoding="utf-8-sig")
     Path("ids/carl.key").write_text("c3" * 32)
     capsys.readouterr()
     assert main([*ENROL, "--json"]) == 0
@@ -44,9 +44,8 @@ def test_each_id_gets_an_enrolment_also_if_it_arrives_later(capsys):
     ],
     ids=["a reply to the instructions", "quoted", "keygen --json"],
 )
-@pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
-def test_an_id_is_found_in_other_text(text, encoding):
-    Path("ids/bob.id").write_text(text, encoding=encoding)
+def test_an_id_is_found_in_other_text(text):
+    Path("ids/bob.id").write_text(text, encoding="utf-8")
     assert main(ENROL) == 0
     options.read_enrolment("out/bob.enrolment", expected_peer=bytes.fromhex(BOB))
 
@@ -59,6 +58,9 @@ def test_an_id_is_found_in_other_text(text, encoding):
         ("bob.id", "my password", "bob.id' holds no id"),
         ("bob.id", f"> --learner {BOB}@learner.example:7800", "bob.id' holds no id"),
         ("bob.id", f"either {BOB} or {'c3' * 32}", "bob.id' holds 2 ids"),
+        ("bob.id", "\0".join(BOB), "line 1 has a zero byte, so the file's encoding is not UTF-8; save the file"),
+        ("bob.eml", f"X-Digest: {BOB}\nMIME-Version: 1.0\n\nYjJiMg==", "is a saved mail; copy the id into a file"),
+        ("bob.txt", f"From: Bob\nSubject: my key\n\n{BOB}", "is a saved mail; copy the id into a file"),
         ("bob.id", None, "secret"),
     ],
 )

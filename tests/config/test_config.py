@@ -120,7 +120,7 @@ def test_path_is_read_and_its_faults_are_named(tmp_path):
     path = tmp_path / "mine.toml"
     path.write_text('[data]\nname = "digits"\npeers = 30\n')
     assert load(path).data.peers == load(str(path)).data.peers == 30
-    for content, text in ((b"data = [", "is not valid TOML"), (b"\xff", "no UTF-8")):
+    for content, text in ((b"data = [", "is not valid TOML"), (b"\xff", "encoding is not UTF-8")):
         path.write_bytes(content)
         with pytest.raises(ConfigurationError, match=text):
             load(path)

@@ -1,5 +1,6 @@
-"""Configurations, studies, invitations and examples: any usual encoding is read, and any bytes give one line."""
+"""Configurations, studies, invitations and examples: UTF-8 is read, and any other bytes give one line."""
 
+import re
 import time
 from pathlib import Path
 from random import Random
@@ -63,12 +64,21 @@ def refusal(read, path, data):
 
 
 @pytest.mark.parametrize("name", READERS)
-def test_encodings_and_line_ends_of_windows_give_the_same_value(tmp_path, name):
+def test_the_mark_and_the_line_ends_of_windows_give_the_same_value(tmp_path, name):
     (read, text), values = READERS[name], []
-    for encoding, end in (("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n")):
+    for encoding, end in (("utf-8", "\n"), ("utf-8-sig", "\r\n")):
         (tmp_path / "file").write_text(text, encoding=encoding, newline=end)
         values.append(read(tmp_path / "file"))
-    assert values == values[:1] * 3
+    assert values[0] == values[1]
+
+
+@pytest.mark.parametrize("name", READERS)
+@pytest.mark.parametrize(("encoding", "line"), [("utf-16", 1), ("utf-16-le", 1), ("utf-16-be", 1), ("cp1252", 3)])
+def test_another_encoding_is_refused_with_its_line_and_the_way_out(tmp_path, name, encoding, line):
+    read, text = READERS[name]
+    message = refusal(read, tmp_path / "file", f" \r\n\rsüß{text}".encode(encoding))
+    assert re.search(f"line {line} .*encoding is not UTF-8; save the file as UTF-8.*Excel.*PowerShell", message)
+    assert "--encoding" not in message
 
 
 @pytest.mark.slow

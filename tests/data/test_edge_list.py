@@ -40,8 +40,7 @@ FORMS = {
     "count of links": text("{} {}", "6\n"),
     "both counts": text("{} {}", "5 6\n", start=1),
     "matrix market": text("{} {}", "%%MatrixMarket matrix coordinate pattern symmetric\n5 5 6\n", start=1),
-    "windows": text("{}\t{}\r", "für\tnach\r\n").encode("cp1252"),
-    "utf-16": text("{} {}").encode("utf-16"),
+    "windows": text("{}\t{}\r", "für\tnach\r\n").encode("utf-8-sig"),
 }
 
 
@@ -72,6 +71,8 @@ def test_a_first_link_that_looks_like_the_size_of_the_graph_stays_a_link(tmp_pat
         (text("{} {}"), 4, "has 5 peers, but the run has 4; set data.peers=5 if"),
         ("1 2\n2 4\n", 4, "not connected: peer 3 can't reach peer 1"),
         ("ann bob\nbob eve\n", 3, "Peers that have names must be numbered"),
+        (text("{} {}", "für nach\n").encode("cp1252"), 5, "line 1 cannot be decoded, .* save the file as UTF-8"),
+        (text("{} {}").encode("utf-16-le"), 5, "line 1 has a zero byte, .* save the file as UTF-8"),
         ("", 3, "has no line with peer numbers"),
         ("source,target\nNaN,1\n1,2\n0,2\n", 3, "line 2 .* two different peer numbers"),
         ("a,b\n,1\n1,2\n0,2\n", 3, "line 2 .* two different peer numbers"),
@@ -82,7 +83,7 @@ def test_a_first_link_that_looks_like_the_size_of_the_graph_stays_a_link(tmp_pat
         ("0 1 0 1\n1 0 1 0\n0 1 0 1\n1 0 1 0\n", 4, "line 1 .* one link in each line"),
         ("0 1 1\n1 2 0\n", 3, "line 2 .* weight 0"),
         ("3 2\n1 2\n1 3\n", 3, "line 1 .* can be a link, or the numbers of peers and links"),
-        (b"PK\x03\x04\x00\x00", 3, "not a text file"),
+        (b"PK\x03\x04\x00\x00", 3, "unpack it"),
     ],
 )
 def test_another_file_is_refused_with_what_to_change(tmp_path, content, size, said):

@@ -1,7 +1,7 @@
 """A peer finds its enrolment in the file that ``enrol`` writes, and in its line however that was saved."""
 
+import base64
 import json
-import quopri
 import textwrap
 
 import pytest
@@ -22,8 +22,6 @@ TEXTS = {
     "wrapped": textwrap.fill(LINE, 75).replace("\n", "\r\n"),
     "quoted twice": textwrap.fill(LINE, 72, initial_indent="> > ", subsequent_indent="> > "),
     "a mail": f"Grüße, Ada! Room 01\n\n{textwrap.fill(LINE, 76)}\n\nBea\n-- \nOffice 4b, key {OFFICE.peer_id.hex()}\n",
-    "a raw mail": quopri.encodestring(f"{textwrap.fill(LINE, 99)} \n".encode()).decode(),
-    "a web page": f"<p>{LINE[:100]}<wbr>{LINE[100:200]}<br>{LINE[200:]}</p>",
     "twice": f"{LINE}\n\n> {LINE}\n",
     "a list for everybody": f"Bob: {admission.enrol(OTHER_PEER, OFFICE).hex()}\nAda: {LINE}\n",
     "enrol --json": json.dumps({"peer": PEER.hex(), "enrolment_key": OFFICE.peer_id.hex(), "enrolment": LINE}),
@@ -45,9 +43,15 @@ def test_the_binary_file_is_read(read):
 
 
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
-def test_the_line_is_read_in_every_encoding(read, text):
-    for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "cp1252"):
+def test_the_line_is_read_in_any_text(read, text):
+    for encoding in ("utf-8", "utf-8-sig"):
         assert read(text.encode(encoding)) == (ENROLMENT, OFFICE.peer_id), encoding
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "cp1252"])
+def test_another_encoding_is_named(read, encoding):
+    with pytest.raises(ConfigurationError, match=r"line 1 .*encoding is not UTF-8.*save the file as UTF-8"):
+        read(f"Grüße\n{LINE}".encode(encoding))
 
 
 MISTAKES = {
@@ -58,6 +62,7 @@ MISTAKES = {
     "is not an enrolment; ask the enrolling party": "See you tomorrow",
     f"ask for an enrolment of the id {PEER.hex()}": admission.enrol(OTHER_PEER, OFFICE).hex(),
     "several keys.*keep only the one for this round": f"{LINE}\n> {admission.enrol(PEER, OTHER_OFFICE).hex()}",
+    "a saved mail is not decoded, .* copy the line": base64.encodebytes(LINE.encode()).decode(),
     "larger than 256 KiB": LINE + " " * enrolment_files.MAX_BYTES,
 }
 

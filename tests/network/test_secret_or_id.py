@@ -1,7 +1,6 @@
 """A secret key and an id look alike, and neither is taken for the other. An id may come from a file of Windows."""
 
 import asyncio
-import os
 from pathlib import Path
 
 import pytest
@@ -98,21 +97,36 @@ def test_no_key_is_created_under_the_name_of_a_secret_or_an_id(text):
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
-def test_a_key_that_an_editor_of_windows_has_saved_is_read_but_its_id_is_no_key(encoding):
-    Path("saved.key").write_text(f"{SECRET.hex()}\r\n", encoding=encoding)
-    Path("printed").write_text(f"{ID}\r\n", encoding=encoding)
-    assert options.keys_of("saved.key") == (SECRET, ID)
+def test_a_key_that_an_editor_of_windows_has_saved_still_shows_that_its_id_is_no_key(encoding):
+    Path("saved.key").write_text(f"{(secret := bytes(range(32))).hex()}\r\n", encoding=encoding)
+    Path("printed").write_text(f"{secret_or_id.derive_id(secret).hex()}\r\n", encoding="utf-8-sig")
     with pytest.raises(ConfigurationError, match="holds the id of the key"):
         options.keys_of("printed")
 
 
-@pytest.mark.parametrize("encoding", ["ascii", "utf-8-sig", "utf-16"])
+def test_a_key_is_read_as_utf_8_only():
+    Path("saved.key").write_text(f"{SECRET.hex()}\r\n", encoding="utf-8-sig")
+    assert options.keys_of("saved.key") == (SECRET, ID)
+    Path("saved.key").write_text(f"{SECRET.hex()}\r\n", encoding="utf-16")
+    with pytest.raises(ConfigurationError, match=r"line 1 .*save the file as UTF-8"):
+        options.keys_of("saved.key")
+
+
+@pytest.mark.parametrize("text", [f"{ID}\r\n", f"\ufeff{ID}\r", f"{ID.upper()}\r"])
+def test_an_id_from_a_file_of_windows_is_read(text):
+    assert options.peer_id(text, field="id").hex() == ID
+    assert str(options.address_of(f"{text}@host\r:1\r\n", "address")) == f"{ID}@host:1"
+    assert str(options.parse_learner_address(f"{text}@https://host\r", "address")[0]) == f"{ID}@host:443"
+    assert load("by-hand", [f"policy.enrolment_key={text.lower()}"]).policy.enrolment_key == ID
+
+
 @pytest.mark.parametrize("read_as", ["utf-8", "latin-1"])
-def test_an_id_from_a_file_of_windows_is_read(encoding, read_as):
-    content = f"{ID}\r\n".encode(encoding)
-    for text in (content.decode(read_as, "surrogateescape"), os.fsdecode(ID.upper().encode() + b"\r")):
-        assert options.peer_id(text, field="id").hex() == ID
-        assert str(options.address_of(f"{text}@host\r:1\r\n", "address")) == f"{ID}@host:1"
-        assert str(options.parse_learner_address(f"{text}@https://host\r", "address")[0]) == f"{ID}@host:443"
-    shell = content.replace(b"\0", b"").decode(read_as, "surrogateescape")
-    assert load("by-hand", [f"policy.enrolment_key={shell}"]).policy.enrolment_key == ID
+def test_an_id_from_a_file_in_utf_16_gets_the_way_out(read_as):
+    text = f"{ID}\r\n".encode("utf-16").replace(b"\0", b"").decode(read_as, "surrogateescape")  # as a shell passes it
+    for read in (
+        lambda: options.peer_id(text, field="id"),
+        lambda: options.parse_learner_address(f"{text}@host:1", "address"),
+        lambda: load("by-hand", [f"policy.enrolment_key={text}"]),
+    ):
+        with pytest.raises(ConfigurationError, match="another encoding, so save the file as UTF-8"):
+            read()

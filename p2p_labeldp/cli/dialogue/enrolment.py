@@ -30,7 +30,7 @@ def obtain(terminal: Terminal, folder: OwnFolder, enrolment_key: bytes | None) -
     while not (enrolment := find_in(_content_of(terminal.ask_for_paste("Paste the reply: ")))):
         terminal.say(
             "That is not an enrolment of your id for this round. Paste the whole line that `enrol` prints, or the name"
-            " of the file that you were sent."
+            " of the file that you were sent. A text file must have the encoding UTF-8."
         )
     durable_files.replace(file, enrolment)
     return enrolment

@@ -59,7 +59,7 @@ Keep = Annotated[
 ]
 Separator = Annotated[str | None, typer.Option(metavar="C", help="Field separator. Default: detected.")]
 Decimal = Annotated[str | None, typer.Option(metavar=".|,", help="Decimal sign. Default: detected.")]
-Encoding = Annotated[str | None, typer.Option(metavar="NAME", help="Text encoding. Default: detected.")]
+Encoding = Annotated[str | None, typer.Option(metavar="NAME", help="Text encoding. Default: utf-8.")]
 Read = Annotated[
     list[str] | None,
     typer.Option(

@@ -39,7 +39,7 @@ class Choices:
         classes: The classes, in order.
         decimal: The decimal sign, ``.`` or ``,``.
         separator: The character between fields.
-        encoding: The encoding, by a name that Python knows.
+        encoding: The encoding, by a name that Python knows. It is never detected, and by default UTF-8.
         leave_out: Columns that are not used as features. ``*`` matches any characters. ``UNLABELLED_ROWS`` here removes
             the rows without a label before the columns are examined.
         keep: Columns that are features though they look like identifiers or have many missing values. ``*`` as above.

@@ -1,14 +1,16 @@
 """Divides the rows of a file into held-out and protected ones, before any cell is examined.
 
-The ordinary reader looks at all rows to find the encoding, the separator, and lines such as totals. If features are
-private, that is a leak: one protected cell could change how the others are read, or how many rows there are. So here
-the header alone gives the form of the file, the position of a row decides whether it is held out, and only the held-out
-rows are examined further. A protected row is read by rules that look at no other row, and it is never left out.
+The ordinary reader looks at all rows to check the encoding, and to find the separator and lines such as totals. If
+features are private, that is a leak: one protected cell could change how the others are read, or how many rows there
+are. So here the header alone gives the form of the file, the position of a row decides whether it is held out, and only
+the held-out rows are examined further. A protected row is read by rules that look at no other row, and it is never left
+out.
 """
 
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from pathlib import Path
 from typing import TypeAlias
 
@@ -17,13 +19,14 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.choices import Choices, chosen_rows
 from p2p_labeldp.data.user_tables.columns.label_column import checked_name
-from p2p_labeldp.data.user_tables.files import csv_reader, table_layout
+from p2p_labeldp.data.user_tables.files import csv_reader, encodings, table_layout
 from p2p_labeldp.data.user_tables.files.file_kinds import Content, content
 from p2p_labeldp.data.user_tables.files.records import Body, Record, collected
 from p2p_labeldp.data.user_tables.findings import UnsettledTable, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import MIN_ROWS
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import decoding
 
 _Positions: TypeAlias = npt.NDArray[np.int64]
 Words: TypeAlias = Callable[[int], npt.NDArray[np.uint64]]
@@ -60,22 +63,38 @@ def read(path: str | Path, *, label: str, choices: Choices, share: float, words:
     Raises:
         ConfigurationError: The file is not a table, or has too few rows.
     """
-    return of_content(content(path, member=choices.sheet), label=label, choices=choices, share=share, words=words)
+    found = content(path, member=choices.sheet)
+    divided = of_content(found, label=label, choices=choices, share=share, words=words)
+    if found.kind == "text" and choices.encoding is None:
+        held_out = divided.held_out.columns if divided.held_out else []
+        checked = chain(divided.protected.names, *(cells.texts for cells in held_out))
+        if not encodings.shows_utf8(found.data, checked):
+            encodings.require_for([*(choices.classes or ()), *choices.read], "the protected rows")
+    return divided
+
+
+def of_text(text: str, *, label: str, choices: Choices, share: float, words: Words) -> Divided:
+    """Like ``read``, for the marked text of a file. Only the header and the held-out rows must fit the encoding."""
+    with encodings.explained(choices.encoding):
+        body = csv_reader.body_of(text, encoding=choices.encoding, separator=choices.separator, label=label)
+        return _of_body(body, label=label, choices=choices, share=share, words=words)
 
 
 def of_content(found: Content, *, label: str, choices: Choices, share: float, words: Words) -> Divided:
     """Like ``read``, for a file that is already in memory."""
     if found.kind == "text":
-        body = csv_reader.body_of(found.data, encoding=choices.encoding, separator=choices.separator, label=label)
-    elif found.kind == "workbook":
+        with encodings.explained(choices.encoding):
+            text = decoding.marked_text_of(found.data, choices.encoding)
+        return of_text(text, label=label, choices=choices, share=share, words=words)
+    if found.kind == "workbook":
         from p2p_labeldp.data.user_tables.files.workbooks import body_of
 
         body = body_of(found, sheet=choices.sheet, label=label)
-    else:  # such a file states its columns, and has no lines other than rows
-        from p2p_labeldp.data.user_tables.files.statistics_files import read_statistics_file
+        return _of_body(body, label=label, choices=choices, share=share, words=words)
+    # Such a file states its columns, and has no lines other than rows.
+    from p2p_labeldp.data.user_tables.files.statistics_files import read_statistics_file
 
-        return of_rows(read_statistics_file(found), share=share, words=words)
-    return _of_body(body, label=label, choices=choices, share=share, words=words)
+    return of_rows(read_statistics_file(found), share=share, words=words)
 
 
 def of_rows(rows: Rows, *, share: float, words: Words) -> Divided:
@@ -98,6 +117,9 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
     # Records are counted, not lines, because a line break within a protected cell would change the later numbers.
     lines = held_out + body.line + 1
     records = [body.records[i] for i in held_out.tolist()]
+    if body.separator:  # of a text file
+        for line, record in zip(lines.tolist(), records, strict=True):
+            decoding.check(" ".join(record), choices.encoding, first_line=line)
     if records:
         _check_header(body, records[: table_layout.SAMPLE], label)
     sample = [(body.line, body.header), *zip(lines[: table_layout.SAMPLE].tolist(), records, strict=False)]
@@ -167,5 +189,11 @@ def _fit_to_width(record: Record, width: int) -> Sequence[object]:
         record = record[1:]  # R writes the name of the row first
     if len(record) != width:
         return [""] * width
+    return list(map(_storable, record))
+
+
+def _storable(cell: object) -> object:
+    if isinstance(cell, str):
+        return cell.replace(decoding.UNDECODABLE, "\ufffd")  # the mark could not be encoded again
     # True equals 1, so a column would store both under the text of the one that comes first.
-    return [str(cell) if isinstance(cell, bool) else cell for cell in record]
+    return str(cell) if isinstance(cell, bool) else cell

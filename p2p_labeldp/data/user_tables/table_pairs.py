@@ -1,8 +1,12 @@
 """Reads a protected table together with a public one, each in its own form.
 
 A published table and one's own export often differ in separator, decimal sign, encoding and columns, but there is only
-one set of options for both. So an option applies to each file that it fits. Of the protected file, only the header and
-the first bytes decide that, because nothing public may depend on a protected cell.
+one set of options for both. So an option applies to each file that it fits. Of the protected file, only the header
+decides that, because nothing public may depend on a protected cell.
+
+A header often cannot show whether an encoding fits. So ``--encoding`` is that of the protected file, unless the public
+one needs it too. The user may then have meant it for the public file alone, and each protected line shows for itself
+whether it has the public table's letters in UTF-8.
 """
 
 from __future__ import annotations
@@ -10,10 +14,12 @@ from __future__ import annotations
 import csv
 import os
 import zipfile
-from collections.abc import Callable, Iterator, Sequence
+from codecs import BOM_UTF8
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 
 import numpy as np
 
@@ -25,9 +31,8 @@ from p2p_labeldp.data.user_tables.columns.digit_lists import list_columns
 from p2p_labeldp.data.user_tables.columns.label_column import FIELD as LABEL
 from p2p_labeldp.data.user_tables.columns.label_column import checked_name
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
-from p2p_labeldp.data.user_tables.files import table_files
-from p2p_labeldp.data.user_tables.files.encodings import shows_encoding, text_of
-from p2p_labeldp.data.user_tables.files.file_kinds import SHEET, Content, content
+from p2p_labeldp.data.user_tables.files import encodings, table_files
+from p2p_labeldp.data.user_tables.files.file_kinds import SHEET, content
 from p2p_labeldp.data.user_tables.files.table_layout import names_found
 from p2p_labeldp.data.user_tables.findings import FIELD, UnsettledTable, as_key, quoted
 from p2p_labeldp.data.user_tables.printed_names import visible_form
@@ -35,20 +40,25 @@ from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.remedies import Wording, joined
 
 PUBLIC_TABLE = "updates.public_table"
 _FORM = ("sheet", "encoding", "separator", "decimal")
-_HEAD_BYTES = 1 << 20  # in which the header is looked for
+_HEAD = 1 << 20  # characters in which the header is looked for
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TableOfPair:
-    """One table of a pair: its ``name`` for messages, its ``rows``, and the ``choices`` that apply to it."""
+    """One table of a pair: its ``name`` for messages, its ``rows``, and the ``choices`` that apply to it.
+
+    ``has_known_encoding`` is false for a text file that is read as UTF-8, although nothing has shown that it is.
+    """
 
     name: str
     rows: Rows
     choices: Choices
+    has_known_encoding: bool = True
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -64,6 +74,14 @@ class TablePair:
     public: TableOfPair
     recoded: tuple[str, ...]
     notes: tuple[str, ...]
+
+    def check_encoding(self, reading: TableReading) -> None:
+        """Asks for the protected table's encoding if it is not known, and the used columns have more than ASCII."""
+        if not self.protected.has_known_encoding:
+            public = self.public.rows
+            used = [reading.label, *(column.name for column in reading.columns)]
+            words = chain(reading.classes, self.protected.choices.read, *(public.column(name).texts for name in used))
+            encodings.require_for(words, self.protected.name)
 
     def number_form(self, reading: TableReading) -> NumberForm:
         """Returns how the protected table's numbers are read. ``reading`` has the rules from the public table.
@@ -106,8 +124,7 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
     with suppress(OSError):
         if os.path.samefile(public, protected):
             raise ConfigurationError("is the protected table itself; name another one", field=PUBLIC_TABLE)
-    readers = partial(_read_protected, protected, label=label, words=words), partial(_read_public, public, label=label)
-    own, known = _each_with_its_sheet(readers, (protected, public), choices)
+    own, known = _each_with_its_sheet(protected, public, label=label, choices=choices, words=words)
     known = replace(
         known, choices=replace(known.choices, decimal=_public_decimal(choices.decimal, own.rows, known.rows))
     )
@@ -116,45 +133,77 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
     return TablePair(protected=own, public=known, recoded=recoded, notes=tuple(_notes(own, known, choices, recoded)))
 
 
-def _read_protected(path: str, options: Choices, *, label: str, words: divided_rows.Words) -> TableOfPair:
+def _read_protected(
+    path: str, options: Choices, *, label: str, words: divided_rows.Words, public: TableOfPair
+) -> TableOfPair:
     with named(name := f"the protected table {path!r}", path=path):
         file = content(path, member=options.sheet)
-        if file.kind == "text":  # each line is UTF-8 if it can be, because the encoding may be the public table's
-            file = replace(file, data=text_of(file.data, None, otherwise=options.encoding).encode())
-        fitting = _fitting(file, options, label, encoding=None)
-        rows = divided_rows.of_content(file, label=label, choices=fitting, share=0.0, words=words).protected
+        if file.kind == "text":
+            with encodings.explained(options.encoding):
+                text = _protected_text(file.data, options.encoding, public)
+            options = _with_fitting_separator(text, options, label)
+            rows = divided_rows.of_text(text, label=label, choices=options, share=0.0, words=words).protected
+        else:
+            rows = divided_rows.of_content(file, label=label, choices=options, share=0.0, words=words).protected
         check_column(label, rows, LABEL)
-    return TableOfPair(name=name, rows=rows, choices=replace(fitting, encoding=options.encoding))
+    is_known = file.kind != "text" or options.encoding is not None or encodings.shows_utf8(file.data, rows.names)
+    return TableOfPair(name=name, rows=rows, choices=options, has_known_encoding=is_known)
+
+
+def _protected_text(data: bytes, encoding: str | None, public: TableOfPair) -> str:
+    """Decodes the protected file, with marks for what does not fit. No line affects how another is read."""
+    if encoding is None or public.choices.encoding is None:
+        return decoding.marked_text_of(data, encoding)
+    if "\n".encode(encoding) != b"\n":  # as in UTF-16, which the first line shows
+        first_line = next(iter(data[:_HEAD].splitlines()), b"")
+        return decoding.marked_text_of(data, None if _is_utf8(first_line) else encoding)
+    public_texts = chain(public.rows.names, *(cells.texts for cells in public.rows.columns))
+    letters = {letter for text in public_texts if not text.isascii() for letter in text if not letter.isascii()}
+    lines = []
+    for line in data.splitlines(keepends=True):
+        text = decoding.marked_text_of(line)
+        is_utf8 = decoding.UNDECODABLE not in text and (line.startswith(BOM_UTF8) or not letters.isdisjoint(text))
+        lines.append(text if is_utf8 else decoding.marked_text_of(line, encoding))
+    return "".join(lines)
 
 
 def _read_public(path: str, options: Choices, *, label: str) -> TableOfPair:
     with named(name := f"the public table {path!r}", path=path, field=PUBLIC_TABLE):
         file = content(path, member=options.sheet)
-        fitting = _fitting(file, options, label, encoding=None if _is_unicode(file) else options.encoding)
-        rows = table_files.read(path, choices=fitting, label=label)
+        if file.kind != "text" or _is_utf8(file.data):
+            options = replace(options, encoding=None)
+        if file.kind == "text":
+            with encodings.explained(options.encoding):
+                options = _with_fitting_separator(decoding.text_of(file.data, options.encoding), options, label)
+        rows = table_files.read(path, choices=options, label=label)
         checked_name(label, rows)
-    return TableOfPair(name=name, rows=rows, choices=fitting)
+    return TableOfPair(name=name, rows=rows, choices=options)
 
 
 def _each_with_its_sheet(
-    readers: Sequence[Callable[[Choices], TableOfPair]], paths: Sequence[str], choices: Choices
-) -> list[TableOfPair]:
-    """Reads the tables. One that lacks the given sheet is read without it, provided that another has it."""
-    tables = []
+    protected: str, public: str, *, label: str, choices: Choices, words: divided_rows.Words
+) -> tuple[TableOfPair, TableOfPair]:
+    """Reads the tables. One that lacks the given sheet is read without it, provided that the other has it."""
     refusals = []
     has_sheet = False
-    for reader, path in zip(readers, paths, strict=True):
+
+    def read_one(reader: Callable[[str, Choices], TableOfPair], path: str) -> TableOfPair:
+        nonlocal has_sheet
         try:
-            tables.append(reader(choices))
-            has_sheet |= not tables[-1].rows.separator or zipfile.is_zipfile(path)
+            table = reader(path, choices)
         except ConfigurationError as exc:
             if exc.field != SHEET or choices.sheet is None:
                 raise
             refusals.append(exc)
-            tables.append(reader(replace(choices, sheet=None)))
+            return reader(path, replace(choices, sheet=None))
+        has_sheet |= not table.rows.separator or zipfile.is_zipfile(path)
+        return table
+
+    known = read_one(partial(_read_public, label=label), public)
+    own = read_one(partial(_read_protected, label=label, words=words, public=known), protected)
     if refusals and not has_sheet:
-        raise refusals[0]
-    return tables
+        raise refusals[-1]
+    return own, known
 
 
 @contextmanager
@@ -170,25 +219,23 @@ def named(table: str, *, path: str | None = None, field: str = FIELD, remedy: st
         raise ConfigurationError(where + exc.wording + remedy, field=key) from exc
 
 
-def _is_unicode(file: Content) -> bool:
-    """Whether a public file shows its encoding by its first bytes, or by being valid UTF-8."""
+def _is_utf8(data: bytes) -> bool:
     try:
-        file.data.decode()
-    except UnicodeDecodeError:
-        return shows_encoding(file.data)
+        decoding.text_of(data)
+    except decoding.WrongEncoding:
+        return False
     return True
 
 
-def _fitting(file: Content, choices: Choices, label: str, *, encoding: str | None) -> Choices:
-    """Returns the options with this encoding, and without a separator that does not divide the file's header."""
-    separator = choices.separator
-    if separator is not None and file.kind == "text":
-        lines = text_of(file.data[:_HEAD_BYTES], encoding).splitlines()
-        header = next((line for line in lines if visible_form(label) in visible_form(line)), "")
+def _with_fitting_separator(text: str, choices: Choices, label: str) -> Choices:
+    """Returns the options without a separator that does not divide the file's header."""
+    if choices.separator is not None:
+        header = next((line for line in text[:_HEAD].splitlines() if visible_form(label) in visible_form(line)), "")
         with suppress(csv.Error):
-            if not names_found(next(csv.reader([header], delimiter=separator, skipinitialspace=True), ()), label):
-                separator = None
-    return replace(choices, encoding=encoding, separator=separator)
+            names = next(csv.reader([header], delimiter=choices.separator, skipinitialspace=True), ())
+            if not names_found(names, label):
+                return replace(choices, separator=None)
+    return choices
 
 
 def _public_decimal(given: str | None, own: Rows, public: Rows) -> str | None:

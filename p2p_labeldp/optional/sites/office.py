@@ -12,6 +12,7 @@ import numpy as np
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import kmeans_clusters, user_tables
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.user_tables.files import encodings
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.errors import (
     ConfigurationError,
@@ -73,7 +74,7 @@ def _centres(study: Study, folder: Path, note: Callable[[str], None]) -> list[li
     from p2p_labeldp.experiment import mixed_columns  # slow to import, and `admit` does not need it
 
     file = folder / user_paths.resolved(study.clusters.table, field="clusters.table")
-    with renaming_field({FIELD: "clusters.table"}):
+    with renaming_field({FIELD: "clusters.table"}), encodings.without_option("clusters.table"):
         features = table.features_of(user_tables.read(file, label=[*study.features]), study)
     features = features[np.lexsort(features.T)]  # the centres must not depend on the order of the rows
     fitted = kmeans_clusters.fit(features, count=study.clusters.count, minimum_size=2, seed=0)

@@ -160,6 +160,7 @@ def of_pair(pair: table_pairs.TablePair, *, label: str) -> tuple[TableSplit, Use
         table = protected_rows.examined(public.rows, label=label, choices=public.choices, recoded=pair.recoded)
     unused_readings.warn(public.choices, public.rows, table.columns, table.findings)
     assert table.reading is not None
+    pair.check_encoding(table.reading)
     split = _encode_rows(
         table, protected.rows, choices=protected.choices, source="public rows", form=pair.number_form(table.reading)
     )

@@ -183,7 +183,7 @@ def test_the_reply_can_name_the_file_of_an_enrolment(account, tmp_path, is_line)
     with own_folder.open_or_create() as folder:
         enrolment = admission.enrol(folder.keys.peer_id, ENROLMENT_KEYS)
     file = tmp_path / "from Eve.enrolment"
-    file.write_bytes(enrolment.hex().encode("utf-16") if is_line else enrolment)
+    file.write_bytes(enrolment.hex().encode("utf-8-sig") if is_line else enrolment)
     _, terminal = account.talk({"Paste the reply": [f"'{file}' "], "public ": KeyboardInterrupt()})
     assert terminal.has_asked("public ")
 

@@ -47,7 +47,7 @@ def spelt(random, path, columns):
     elif kind in ("xlsx", "ods"):
         columns["share"] = [Percent(x / 100) for x in columns["share"]]
     if kind in ("csv", "csv.gz"):
-        options = {"separator": random.choice(",;\t|"), "encoding": random.choice(["utf-8-sig", "utf-16", "cp1252"])}
+        options = {"separator": random.choice(",;\t|"), "encoding": random.choice(["utf-8-sig", "utf-8"])}
     if kind in FORMATS[:4]:
         options["above"] = random.choice([[], [("Ward 4", "March")], [("State",), ()]])
         options["below"] = random.choice([[], [(), ("Source: the register",)]])

@@ -359,12 +359,12 @@ def test_any_file_is_read_or_refused_in_one_sentence(tmp_path):
         lines = [[random.choice(pool) for pool in pools] for _ in range(random.randint(0, 30))]
         lines = [[*(f"c{i}" for i in range(width)), "label"], *lines]
         text = random.choice(["\n", "\r\n"]).join(separator.join(line) for line in lines)
-        data = bytearray(text.encode(random.choice(["utf-8", "utf-16", "utf-8-sig", "cp1252"]), "replace"))
+        data = bytearray(text.encode(encoding := random.choice(["utf-8", "utf-16", "utf-8-sig", "cp1252"]), "replace"))
         if random.random() < 0.2:
             data[random.randrange(len(data))] = random.randrange(256)
         path.write_bytes(data)
         try:
-            found = user_tables.load(path, label="label")
+            found = user_tables.load(path, label="label", choices=user_tables.Choices(encoding=encoding))
         except ConfigurationError as exc:
             refused.append(str(exc))
             continue
@@ -389,4 +389,4 @@ def test_a_damaged_letter_in_utf_8_is_named_and_not_taken_for_another_encoding(t
     with pytest.raises(ConfigurationError, match=r"line 3\b.*--encoding"):
         user_tables.load(path, label="label")
     path.write_bytes(whole.decode().encode("cp1252"))
-    assert "city=Zürich" in user_tables.load(path, label="label").names
+    assert "city=Zürich" in user_tables.load(path, label="label", choices=user_tables.Choices(encoding="cp1252")).names

@@ -94,18 +94,19 @@ def test_any_text_in_any_cell(index, column, value):
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize("raw", [b"\xfc", b"\xff\xfe", b"75,5", b"1,2,3", b'a"b'])
-def test_bytes_that_damage_a_line(raw):
+@pytest.mark.parametrize("raw", [b"\xfc", b"\xff\xfe", b"\xe2\x82", b"\0", b"75,5", b"1,2,3", b'a"b'])
+@pytest.mark.parametrize("column", ["weight", "ward", "outcome"])
+def test_bytes_that_damage_a_line(column, raw):
     row = min(protected_positions())
     before = split_of(patient_table.text(patient_table.rows(ROWS)).encode())
-    after = split_of(patient_table.text(changed(row, "weight", "HERE")).encode().replace(b"HERE", raw))
+    after = split_of(patient_table.text(changed(row, column, "HERE")).encode().replace(b"HERE", raw))
     assert_only_one_peer_differs(before, after, row)
 
 
 def test_a_decimal_point_among_decimal_commas():
     def data(table):
         commas = [[cell.replace(".", ",").replace("POINT", ".") for cell in row] for row in table]
-        return patient_table.text(commas, separator=";").encode("cp1252")
+        return patient_table.text(commas, separator=";").encode()
 
     before, row = split_of(data(patient_table.rows(ROWS))), min(protected_positions())
     assert before.public.reading.columns[3].categories == ("north", "south", "süd-ost")

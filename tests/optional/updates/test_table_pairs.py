@@ -32,7 +32,7 @@ def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def write(name, rows=ROWS, *, form="points", names=NAMES, encoding="utf-8"):
+def write(name, rows=ROWS, *, form="points", names=NAMES, encoding="utf-8-sig"):
     separator, decimal = FORMS[form]
     cells = [[cell.replace(".", decimal) for cell in row] for row in rows]
     Path(name).write_bytes(patient_table.text(cells, names=names, separator=separator).encode(encoding))
@@ -82,6 +82,47 @@ def test_an_encoding_applies_to_the_file_that_has_it(encoding, needs_it):
     assert_read_right(split(encoding=encoding))
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "cp1250"])
+def test_the_encoding_is_asked_for_if_a_wrong_one_would_lose_a_category(encoding):
+    """The question is the same for both files, so it says nothing about a protected row."""
+    write("own.csv", encoding=encoding)
+    write("public.csv", encoding="utf-8")
+    with pytest.raises(ConfigurationError, match=r"^data.encoding: missing; .*'own.csv'.*'łódź'.*--encoding utf-8"):
+        split()
+    assert_read_right(split(encoding=encoding))
+    assert len(split(leave_out=["ward"]).labels) == len(ROWS)
+
+
+def test_a_public_table_in_another_encoding_is_named():
+    write("own.csv")
+    write("public.csv", encoding="cp1250")
+    with pytest.raises(ConfigurationError, match=r"^data.encoding: in the public table 'public.csv': line \d+ "):
+        split()
+
+
+def test_letters_that_happen_to_be_valid_utf_8_keep_the_given_encoding():
+    rows = [[cell.replace("łódź", "PÓŁNOC") for cell in row] for row in ROWS]
+    assert "PÓŁNOC".encode("cp1250").decode() != "PÓŁNOC"
+    write("own.csv", rows, encoding="cp1250")
+    write("public.csv", [*rows, ["50", "5.5", "łódź", "no"]], encoding="cp1250")
+    found = split(encoding="cp1250")
+    place = [name.casefold() for name in found.public.reading.features].index("ward=północ")
+    assert found.features[:, place].sum() == sum(row[2] == "PÓŁNOC" for row in rows) > 0
+
+
+@pytest.mark.parametrize("public", ["utf-8", "cp1250"])
+@pytest.mark.parametrize("raw", [b"\x81", b"\0", b"\xff\xfe", "ł".encode()])
+def test_bytes_of_a_protected_row_cause_no_refusal_and_change_no_other_row(public, raw):
+    write("own.csv", encoding="cp1250")
+    write("public.csv", encoding=public)
+    before = split(encoding="cp1250")
+    header, first, rest = Path("own.csv").read_bytes().split(b"\n", 2)
+    Path("own.csv").write_bytes(b"\n".join([header, raw + first, rest]))
+    after = split(encoding="cp1250")
+    assert after.notes == before.notes
+    assert (after.features != before.features).any(axis=1).sum() <= 1
+
+
 @pytest.mark.medium
 def test_a_sheet_applies_to_the_file_that_has_it():
     workbooks.hiding(Path("one.xlsx"), [NAMES, *([row[0], float(row[1]), *row[2:]] for row in ROWS)])
@@ -114,7 +155,7 @@ def test_a_protected_cell_changes_no_other_row_and_no_note():
         Path("own.csv").write_text(
             patient_table.text([[ROWS[0][0], cell, *ROWS[0][2:]]], names=NAMES, separator=";")
             + "".join(Path("own.csv").read_text(encoding="utf-8").splitlines(keepends=True)[2:]),
-            encoding="utf-8",
+            encoding="utf-8-sig",
         )
         after = split()
         assert after.notes == before.notes

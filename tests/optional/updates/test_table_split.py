@@ -64,18 +64,40 @@ def test_peers_are_not_in_the_order_of_a_sorted_table():
 @pytest.mark.parametrize(
     "data",
     [
-        patient_table.text(TABLE, separator="\t").encode("utf-16"),
+        patient_table.text(TABLE, separator="\t").encode(),
         patient_table.text(TABLE, separator="|").encode("utf-8-sig"),
-        ("sep=;\nOutcome of 2024\n\n" + patient_table.text(TABLE, separator=";")).encode("cp1252"),
+        ("sep=;\nOutcome of 2024\n\n" + patient_table.text(TABLE, separator=";")).encode(),
         patient_table.text(TABLE).replace("\n", "\r\n").encode() + b",,,,,,\r\n\r\n",
         patient_table.text(TABLE, names=patient_table.NAMES[1:]).encode(),  # as R writes row names
         patient_table.text([[*row, ""] for row in TABLE]).encode(),
         gzip.compress(patient_table.text(TABLE).encode(), mtime=0),
     ],
-    ids=["utf-16", "mark", "title", "empty rows", "row names", "last separator", "packed"],
+    ids=["tabs", "mark", "title", "empty rows", "row names", "last separator", "packed"],
 )
 def test_forms_of_a_file_give_the_same_rows(data):
     assert_same(split_of(data), split_of(patient_table.text(TABLE).encode()))
+
+
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16", "utf-16-le", "utf-16-be"])
+def test_another_encoding_must_be_named(encoding):
+    data = patient_table.text(TABLE).encode(encoding)
+    with pytest.raises(ConfigurationError, match=r"^data.encoding: line \d+ .*--encoding cp1252"):
+        split_of(data)
+    assert_same(split_of(data, f"data.encoding={encoding}"), split_of(patient_table.text(TABLE).encode()))
+
+
+def test_a_label_that_cannot_be_decoded_is_not_called_missing():
+    data = ("Title\n" + patient_table.text(TABLE).replace("outcome", "Größe")).encode("cp1252")
+    with pytest.raises(ConfigurationError, match=r"^data.encoding: line 2 "):
+        split_of(data, label="Größe")
+
+
+def test_a_word_of_an_option_needs_the_encoding_if_no_checked_row_shows_it():
+    plain = patient_table.text(TABLE).replace("ü", "ue").encode()
+    classes = "data.classes=['ill', 'well', 'erhöht']"
+    with pytest.raises(ConfigurationError, match=r"^data.encoding: missing; .*'erhöht'.*--encoding utf-8"):
+        split_of(plain, classes)
+    assert_same(split_of(plain, classes, "data.encoding=utf-8"), split_of(b"\xef\xbb\xbf" + plain, classes))
 
 
 def test_a_workbook_gives_the_same_rows_and_asks_about_hidden_ones():
@@ -97,7 +119,7 @@ def test_a_column_that_counts_the_lines_is_left_out_whatever_its_name():
 
 def test_what_cannot_be_read_gets_a_fixed_value_unless_the_user_says_what_it_means():
     Path("p.csv").write_text(patient_table.text(TABLE), encoding="utf-8")
-    odd = patient_table.text([["1", "old", "70", "other", "west", "much", "dead"]] * 2).encode()
+    odd = patient_table.text([["1", "old", "70", "other", "west", "much", "dead"]] * 2).encode("utf-8-sig")
     found = split_of(odd, "updates.public_table='p.csv'")
     age, _, _, _, dose = found.public.reading.columns
     assert found.features[0].tolist() == [age.median, 70, 0.5, 0, 0, 0, dose.median, 1]

@@ -1,7 +1,7 @@
 """Reads a file of any kind as a table of texts.
 
 - ``table_files``: the way in; ``file_kinds`` unpacks a file, and ``csv_reader``, ``workbooks`` and ``statistics_files``
-  read it; ``encodings`` finds the encoding of a text file, and ``records`` collects its lines
+  read it; ``encodings`` says what to write for ``--encoding``, and ``records`` collects its lines
 - ``pipes`` keeps what a first look has read from a pipe
 - ``table_layout`` finds the header, ``header_evidence`` tells it from a person's row, and ``other_lines`` removes
   totals and footnotes

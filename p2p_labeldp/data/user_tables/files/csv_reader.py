@@ -1,4 +1,4 @@
-"""Reads a text table, and finds out its encoding, its separator and the line of its header.
+"""Reads a text table, and finds out its separator and the line of its header.
 
 A file that is called CSV does not say how it was written. A German spreadsheet, for example, exports this:
 
@@ -29,13 +29,13 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import dropwhile, islice
+from itertools import chain, dropwhile, islice
 from statistics import mode
 
 import numpy as np
 
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.files.encodings import encoding_of, text_of
+from p2p_labeldp.data.user_tables.files import encodings
 from p2p_labeldp.data.user_tables.files.records import Body, Part, Record, check_size
 from p2p_labeldp.data.user_tables.files.table_layout import (
     MOST_ABOVE,
@@ -49,12 +49,17 @@ from p2p_labeldp.data.user_tables.files.table_layout import (
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.remedies import remedy
 
 SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once
 _REGULAR_SHARE = 0.9  # of the lines of a table, more than this have the same number of fields
 _MAX_CELL = 1 << 20
+MAX_LINE = 8 << 20
+"""Maximum length of a line. A row of 100,000 columns needs less than 2 million characters."""
+_BLOCK = 1 << 20  # characters that are divided into lines at once
+_LINE_END = re.compile(r"\r\n?|\n")
 _JOINING_WORDS = frozenset({"to", "or", "and", "-", "–", "bis", "oder", "und"})  # as in "18 to 29" and "65 or more"
 _CONTENT = re.compile(r'[^\s,;|"]')  # spreadsheets save empty rows as separators and quotes
 
@@ -70,15 +75,17 @@ def parse(
     """Parses a delimited text file into a table. ``label`` names columns that help to find the header."""
     if separator is not None and separator not in SEPARATORS:
         raise ConfigurationError(f"{separator!r} given; it must be ',', ';', '|' or a tab", field="data.separator")
-    name, notes = encoding_of(data, encoding)
-    sample = list(islice(_lines(data, name), SAMPLE + 1))
+    with encodings.explained(encoding):
+        text = decoding.text_of(data, encoding)
+    notes = []
+    sample = list(islice(_lines(text), SAMPLE + 1))
     declared = re.fullmatch(r"\ufeff?sep=(.)\s*", sample[0]) if sample else None  # a line that Excel writes and reads
     skipped = 1 if declared else 0
     if declared:
         separator = separator or declared[1]
         sample[0] = "\n"  # keeps the line numbers
     if not any(map(_CONTENT.search, sample)):
-        if any(map(_CONTENT.search, islice(_lines(data, name), skipped, None))):
+        if any(map(_CONTENT.search, islice(_lines(text), skipped, None))):
             raise table_error(f"the first {SAMPLE} lines are empty; remove them")
         raise table_error("the file is empty; a header line and one row for each person are needed")
     if separator is None and (separator := _separator_of_one_column(sample, label)):
@@ -86,8 +93,8 @@ def parse(
     chosen, header = _separator(sample, separator, label)
     if chosen == " " and separator is None and label is None:
         notes.append("the lines are divided at their spaces" + remedy("; with --separator , they are one column"))
-    check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
-    parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
+    check_size(text.count("\n") - header.line, len(header.names))  # fail before the slow parsing
+    parts = _parts(islice(_lines(text), skipped, None), chosen, skipped)
     table = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
     notes += table.notes
     header = replace(header, written=_with_leading_spaces(header.written, sample, chosen, line=header.line))
@@ -112,28 +119,36 @@ def _with_leading_spaces(header: Record, lines: Iterable[str], separator: str, *
     return header
 
 
-def body_of(data: bytes, *, encoding: str | None, separator: str | None, label: str) -> Body:
+def body_of(text: str, *, encoding: str | None, separator: str | None, label: str) -> Body:
     """Parses a delimited text file without examining its rows.
 
     The header is the first line that names the column ``label``, and the separator is the one that gives it the most
     fields. If no line does, the first line is returned as the header, so that the caller can list its names.
+
+    ``text`` is the marked text of the file in this ``encoding``. Raises ``WrongEncoding`` if the lines up to the header
+    do not fit it. The records keep their marks.
     """
-    lines = list(io.StringIO(text_of(data, encoding), newline=""))
+    lines = list(io.StringIO(text, newline=""))
     starts = list(islice((i for i, line in enumerate(lines) if _CONTENT.search(line)), MOST_ABOVE))
     if not starts:
         raise table_error("the file is empty; a header line and one row for each person are needed")
     groups = [[separator]] if separator else [list(SEPARATORS), [" "]]
     tries = ((start, _widest(lines[start : start + MOST_ABOVE], group)) for group in groups for start in starts)
     named = ((start, one) for start, (one, names) in tries if len(names) > 1 and names_found(names, label))
-    start, chosen = next(named, None) or (starts[0], _widest(lines[starts[0] :][:MOST_ABOVE], groups[0])[0])
+    found = next(named, None)
+    if found is None and not label.isascii():  # the run is refused anyway, and the encoding may be the cause
+        decoding.check("".join(lines[: starts[-1] + 1]), encoding)
+    start, chosen = found or (starts[0], _widest(lines[starts[0] :][:MOST_ABOVE], groups[0])[0])
+    decoding.check("".join(lines[: start + 1]), encoding)  # a wrong encoding can also confuse the quotes
     parts = _parts(iter(lines[start:]), chosen, start)
     (header, *records), ends = next(parts)
+    line = int(ends[0])
+    decoding.check("".join(lines[:line]), encoding)
     for more, _ in parts:
         records += more
         check_size(len(records), len(header))
-    line = int(ends[0])
     written = _with_leading_spaces(header, lines, chosen, line=line)
-    above = [_widest([text], [chosen])[1] for text in lines[:start]]
+    above = [_widest([title], [chosen])[1] for title in lines[:start]]
     return Body(header=header, line=line, records=records, separator=chosen, written_header=written, above=above)
 
 
@@ -146,8 +161,20 @@ def _widest(lines: list[str], separators: Sequence[str]) -> tuple[str, Record]:
     return max(records.items(), key=lambda item: len(item[1]))
 
 
-def _lines(data: bytes, encoding: str) -> Iterator[str]:
-    return io.TextIOWrapper(io.BytesIO(data), encoding=encoding, newline="")
+def _lines(text: str) -> Iterator[str]:
+    # A StringIO of the whole text would take four bytes for each character.
+    return chain.from_iterable(io.StringIO(block, newline="") for block in _blocks_of_lines(text))
+
+
+def _blocks_of_lines(text: str) -> Iterator[str]:
+    start = 0
+    while start < len(text):
+        line_end = _LINE_END.search(text, start + _BLOCK)
+        end = line_end.end() if line_end else len(text)
+        if end - start > _BLOCK + MAX_LINE:
+            raise table_error(f"a line is longer than {MAX_LINE >> 20} MiB; save the table with one line for each row")
+        yield text[start:end]
+        start = end
 
 
 def _separator_of_one_column(sample: list[str], known: Known) -> str | None:

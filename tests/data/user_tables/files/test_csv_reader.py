@@ -1,9 +1,11 @@
 """A text file with a header is read without guessing, or refused in one sentence."""
 
+import re
+
 import pytest
 from support.inputs.table_formats import named
 
-from p2p_labeldp.data.user_tables.files import file_kinds
+from p2p_labeldp.data.user_tables.files import csv_reader, file_kinds
 from p2p_labeldp.data.user_tables.files.csv_reader import parse
 from p2p_labeldp.errors import ConfigurationError
 
@@ -27,24 +29,48 @@ def refused(tmp_path, content, **said):
     return str(caught.value)
 
 
-@pytest.mark.parametrize(
-    "encoding",
-    ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252", "latin-1"],
-)
-def test_every_encoding_gives_the_same_table(tmp_path, encoding):
-    rows = read(written(tmp_path, TABLE.encode(encoding)))
-    assert rows.names == ["größe", "note", "label"]
-    assert rows.columns[1] == ["ü", "é", "x"]
-    guessed = encoding in ("cp1252", "latin-1")
-    assert list(map(named, rows.notes)) == ([{"1252", "8", "--encoding"}] if guessed else [])
+OTHER_ENCODINGS = ["utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252", "cp1250", "mac_roman"]
 
 
-def test_a_given_encoding_is_used(tmp_path):
-    path = written(tmp_path, "имя,label\nа,б\n".encode("koi8-r"))
-    assert read(path, encoding="koi8-r").names == ["имя", "label"]
-    assert read(path).names != ["имя", "label"]
-    for wrong in ("utf-8", "klingon"):
-        assert refused(tmp_path, path.read_bytes(), encoding=wrong).startswith(f"data.encoding: {wrong!r}")
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", *OTHER_ENCODINGS])
+def test_a_given_encoding_gives_the_same_table(tmp_path, encoding):
+    rows = read(written(tmp_path, TABLE.encode(encoding)), encoding=encoding)
+    assert (rows.names, rows.columns[1], rows.notes) == (["größe", "note", "label"], ["ü", "é", "x"], [])
+
+
+@pytest.mark.parametrize("given", [None, "UTF8"])
+def test_the_byte_order_mark_of_utf_8_is_no_part_of_a_name(tmp_path, given):
+    assert read(written(tmp_path, '"a",b\n1,x\n'.encode("utf-8-sig")), encoding=given).names == ["a", "b"]
+
+
+@pytest.mark.parametrize("encoding", OTHER_ENCODINGS)
+def test_no_encoding_is_guessed(tmp_path, encoding):
+    message = refused(tmp_path, TABLE.encode(encoding))
+    assert re.match(r"data.encoding: line 1 .*encoding is not UTF-8.*cp1252.*Excel.*utf-16.*PowerShell", message)
+
+
+@pytest.mark.parametrize("given", [None, "utf-8", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32-le"])
+@pytest.mark.parametrize("title", ["", "\n", "имя\n"])
+def test_utf_16_without_a_mark_is_not_taken_for_text_with_zero_bytes(tmp_path, title, encoding, given):
+    assert "has a zero byte" in refused(tmp_path, f"{title}a,b\n1,x\n2,y\n".encode(encoding), encoding=given)
+
+
+def test_stray_zero_bytes_are_ignored_once_the_encoding_is_named(tmp_path):
+    assert re.search("line 3 has a zero byte.*--encoding utf-8", refused(tmp_path, "a,b\n1,x\n2,y\0\n"))
+    assert read(tmp_path / "table.csv", encoding="utf-8").columns[1] == ["x", "y"]
+
+
+@pytest.mark.parametrize("wrong", ["utf-8", "utf-16", "utf-16-be", "klingon", "hex", "idna", "undefined", "a\0"])
+def test_a_wrong_encoding_is_named(tmp_path, wrong):
+    data = "имя,label\nа,б\nв,г\n".encode("koi8-r")
+    assert refused(tmp_path, data, encoding=wrong).startswith(f"data.encoding: {wrong!r}")
+
+
+def test_a_long_file_keeps_its_lines_across_blocks(monkeypatch):
+    monkeypatch.setattr(csv_reader, "_BLOCK", 7)
+    rows = parse(("a,b\r\n" + "".join(f"{'1' * (i % 9)}1,x\r\n" for i in range(50))).encode())
+    assert rows.lines == list(range(2, 52))
 
 
 @pytest.mark.parametrize("separator", [",", ";", "\t", "|"])
@@ -95,7 +121,6 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (b"PK\x03\x04rest", "damaged", {"table.csv"}),
         (b"\x1f\x8brest", "damaged", {"table.csv"}),
         (b"%PDF-1.7", "PDF", {"table.csv"}),
-        (bytes(range(256)) * 4, "not text", {"8"}),
     ],
 )
 def test_a_file_without_a_table_is_refused_in_one_sentence_that_names_the_cause(tmp_path, content, cause, names):

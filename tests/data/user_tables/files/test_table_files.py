@@ -34,7 +34,7 @@ def refused(path, **choices):
 
 
 def test_compressed_text_is_read(tmp_path):
-    (tmp_path / "t.csv.gz").write_bytes(gzip.compress(TEXT.encode("utf-16")))
+    (tmp_path / "t.csv.gz").write_bytes(gzip.compress(TEXT.encode("utf-8-sig")))
     check(tmp_path / "t.csv.gz")
     with zipfile.ZipFile(tmp_path / "t.zip", "w") as archive:
         archive.writestr("one.csv", TEXT)
