@@ -7,13 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-import numpy as np
-
 from p2p_labeldp.data.user_tables import UserTable, second_header
 from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
-from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
-from p2p_labeldp.data.user_tables.findings import about_several_rows, left_out_warnings, unlabelled_warnings
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
+from p2p_labeldp.data.user_tables.findings import left_out_warnings, unlabelled_warnings
 from p2p_labeldp.errors import PrivacyWarning, warn_caller
 
 
@@ -31,28 +29,18 @@ def about_index(names: Iterable[object]) -> list[str]:
     ]
 
 
-def about_table(table: UserTable | None) -> list[str]:
-    """Names the features of a user's table that reveal the label, or that number the rows and so reveal their order."""
-    if table is None:
-        return []
-    numbering = [
-        f"{name!r} seems to number the rows: features are public, so it shows their order, and the labels if the rows"
-        " were sorted by them; leave it out"
-        for name, column in zip(table.names, table.features.T, strict=True)
-        # Rows that were removed, or have no label, leave gaps in a running number.
-        if np.ptp(column) < 2 * len(table) and (is_identifier("", column, rows=len(table)) or may_be_identifier(column))
-    ]
-    return [*disclosure_warnings.diagnostics(table.features, table.names, table.labels), *numbering]
+def warn_of_table(table: UserTable | None, *, names: bool, prefix: str = "", is_checked: bool = False) -> None:
+    """Warns of what would stop a private release, unless the table ``is_checked`` for that, and of what is left out.
 
-
-def warn_of_table(table: UserTable | None, *, names: bool, prefix: str = "") -> None:
-    """Warns of revealing columns, repeated people, and what is left out. With ``names``, see ``about_names``.
-
-    Each warning begins with the ``prefix``, which names one of several tables.
+    With ``names``, see ``about_names``. Each warning begins with the ``prefix``, which names one of several tables.
     """
-    notes, findings = (table.notes, table.findings) if table else ((), ())
-    on_privacy = [*about_table(table), *about_several_rows(notes), *(about_names(table) if names else ())]
+    if table is None:
+        return
+    findings = table.findings if is_checked else release_questions.of_table(table)
+    questions = [finding for finding in findings if finding.stops_release]
+    on_privacy = [one.wording for one in questions if one.kind == DISCLOSURE] + (about_names(table) if names else [])
     on_reading = [*second_header.warnings_among(findings), *left_out_warnings(findings), *unlabelled_warnings(findings)]
+    on_reading += [one.wording for one in questions if one.kind != DISCLOSURE]
     warn(prefix + sentence for sentence in on_privacy)
     warn((prefix + sentence for sentence in on_reading), UserWarning)
 

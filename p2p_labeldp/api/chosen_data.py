@@ -5,6 +5,7 @@ The data can be rows with their labels (``X`` and ``y``), a table with the name 
 """
 
 import os
+import re
 import reprlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -22,7 +23,7 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, UNLABELLED_ROWS, columns_named
+from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, REPEATED_PEOPLE, UNLABELLED_ROWS, columns_named
 from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import rows_of
@@ -142,8 +143,11 @@ def kept_in(features: Any, resolved: Resolved) -> tuple[str, ...]:
     data = resolved.config.data
     kept = []
     for name in data.keep:
-        if not header.names:
-            warn_caller([f"data.keep has no effect on {name!r}, because an array keeps all its columns"], UserWarning)
+        if not header.names and re.fullmatch(rf"x?\d*\*|x\d+|{REPEATED_PEOPLE}", name):
+            kept.append(name)
+        elif not header.names:
+            problem = f"data.keep has no effect on {name!r}, because the columns of an array are x0, x1 and so on"
+            warn_caller([problem], UserWarning)
         elif name not in data.leave_out:  # the settings have warned of that
             try:
                 columns_named([name], header, "data.keep")

@@ -31,6 +31,7 @@ from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import default_count, mixed_columns, release_check, training
@@ -325,7 +326,9 @@ async def _first_plan(source: ArraySource, key: str | Path | None) -> tuple[Publ
     """Returns the table and its plan under today's rules. If they refuse it, only a stored round can give a plan."""
     try:
         table = await asyncio.to_thread(source.table)
-        array_warnings.warn(table.privacy_warnings)
+        if table.questions and source.resolved.entry.pipeline != "updates" and _stored_round(key) is None:
+            release_questions.refuse(table.questions, field="features")
+        array_warnings.warn(for_python(question.wording) for question in table.questions)
         array_warnings.warn(table.warnings, UserWarning)
         return table, await asyncio.to_thread(source.plan, table=table)
     except ConfigurationError:

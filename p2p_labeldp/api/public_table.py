@@ -11,19 +11,17 @@ from typing import Any
 import numpy as np
 from msgspec.structs import replace
 
-from p2p_labeldp.api import array_warnings
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import Choices, TableReading, second_header, unused_readings, vector_advice
 from p2p_labeldp.data.user_tables.choices import READ, SECOND_HEADER
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
-from p2p_labeldp.data.user_tables.disclosure import published_cells
-from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
+from p2p_labeldp.data.user_tables.disclosure import release_questions
+from p2p_labeldp.data.user_tables.findings import FIELD, Finding, left_out_warnings
 from p2p_labeldp.data.user_tables.own_row import real_names
 from p2p_labeldp.data.user_tables.table import look_at, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
-from p2p_labeldp.user_io.remedies import for_python
 
 _FIELD = "features"
 _NO_ROWS = f"the table has no rows; give the peers' rows or similar ones, or {public_round.NO_ROWS_REMEDY}"
@@ -37,13 +35,13 @@ class PublicTable:
         rows: The features, shape (n, d).
         reading: The classes, and how a peer's values become features.
         warnings: Sentences about columns that are left out.
-        privacy_warnings: Sentences about columns that can reveal labels or personal cells.
+        questions: The findings that stop a new round, such as columns with labels or personal cells.
     """
 
     rows: Floats
     reading: TableReading
     warnings: Sequence[str] = ()
-    privacy_warnings: Sequence[str] = ()
+    questions: Sequence[Finding] = ()
 
 
 def read(features: Any, label_space: LabelSpace, *, keep: tuple[str, ...] = ()) -> PublicTable:
@@ -65,7 +63,7 @@ def read(features: Any, label_space: LabelSpace, *, keep: tuple[str, ...] = ()) 
     if is_frame and real_names(features.columns) and np.isnan(rows).any():
         return _of_frame(features, label_space, keep)
     warnings = _about_kept_numbers(features, keep) if is_frame and keep else []
-    return _of_numbers(features, rows, label_space, warnings)
+    return _of_numbers(features, rows, label_space, warnings, keep)
 
 
 def _about_kept_numbers(frame: Any, keep: tuple[str, ...]) -> list[str]:
@@ -94,11 +92,13 @@ def _of_frame(frame: Any, label_space: LabelSpace, keep: tuple[str, ...]) -> Pub
         rows=rows,
         reading=reading,
         warnings=[*about_header, *left_out_warnings(inspection.findings)],
-        privacy_warnings=[*public_round.label_warnings(reading), *_about_personal_cells(reading, rows)],
+        questions=_questions(reading, rows, keep, inspection.findings),
     )
 
 
-def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace, warnings: Sequence[str]) -> PublicTable:
+def _of_numbers(
+    features: Any, rows: Floats, label_space: LabelSpace, warnings: Sequence[str], keep: tuple[str, ...]
+) -> PublicTable:
     """Keeps every column in its place. So a missing value in an array gets the median, but no feature that marks it."""
     names = [str(name) for name in getattr(features, "columns", ())]
     plain = public_round.numbers(names or rows.shape[1], label_space)
@@ -114,12 +114,15 @@ def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace, warnings: 
         rows=np.where(np.isnan(rows), [column.median for column in columns], rows),
         reading=reading,
         warnings=warnings,
-        privacy_warnings=[*array_warnings.about_index(names), *_about_personal_cells(reading, rows)],
+        questions=_questions(reading, rows, keep),
     )
 
 
-def _about_personal_cells(reading: TableReading, rows: Floats) -> list[str]:
-    return [for_python(warning) for warning in published_cells.warnings(reading.columns, rows)]
+def _questions(
+    reading: TableReading, rows: Floats, keep: Sequence[str], of_reader: Sequence[Finding] = ()
+) -> list[Finding]:
+    findings = [*of_reader, *release_questions.of_public_table(reading, rows, keep=keep)]
+    return [finding for finding in findings if finding.stops_release]
 
 
 def _number_column(name: str, values: Floats, *, has_truth_values: bool) -> NumberColumn:

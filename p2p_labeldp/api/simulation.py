@@ -29,6 +29,7 @@ from p2p_labeldp.config.lost_values import MINIMUM_SIZE
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment
@@ -132,6 +133,8 @@ def simulate(
 
     Raises:
         ConfigurationError: A value is out of range, two spellings of a setting differ, or the data are not understood.
+        PrivacyError: Without a seed: a column reveals labels or people, or a person has several rows. Remove the cause,
+            or accept it with ``settings={"data.keep": [...]}``. The columns of an array are called x0, x1 and so on.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -191,7 +194,8 @@ def simulate(
 
     # Check the table before anything runs.
     user_table = table or experiment.own_table(config)
-    array_warnings.warn_of_table(user_table, names=False)
+    release_questions.check_table(user_table, seed=run_seed, field="X" if source.label is None and table else "data")
+    array_warnings.warn_of_table(user_table, names=False, is_checked=run_seed is None)
     clustered = None
     if table is not None and groups is not None:
         config, clustered = as_clusters(config, table, group_names, engine=engine, seed=run_seed)

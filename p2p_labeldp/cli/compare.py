@@ -138,6 +138,8 @@ def _show_answer(options: CompareOptions, config: Config, comparison: comparing.
 
 def _what_to_do_next(options: CompareOptions, config: Config, comparison: comparing.Comparison) -> layout.TextSection:
     """Suggests training the best mechanism, unless its model is hardly better than a constant."""
+    if questions := table_notes.before_private_run(config):  # the answers can change which mechanism is best
+        return next_commands.section([], f"{questions} Answer first, and compare again.")
     best = verdict.recommended(comparison)
     if not verdict.hardly_beats_constant(comparison, best.key):
         limit = "" if best.deployable else ", though real peers cannot run it"

@@ -103,7 +103,7 @@ def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief:
     else:  # on a random graph, thousands of peers would not find their clusters in time
         config = with_value(config, "topology.kind", "seeds")
     if source.has_table:
-        table_notes.read_aloud(config, say=True, brief=brief, is_release=True)
+        table_notes.read_aloud(config, say=True, brief=brief, is_release=True, is_private=True)
     resolved = source.resolved._replace(config=config)
     if default_count.is_suggested(resolved, engine=None, note=note, file_bytes=platform.file_bytes):
         config = default_count.with_suggested(config, engine=None, seed=None, file_bytes=platform.file_bytes)

@@ -14,6 +14,7 @@ from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.data.datasets.split import Split
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.files import encodings
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.reports.terminal import layout
@@ -48,6 +49,7 @@ def _read_rows(options: ExamplesOptions) -> Split:
         labels = [*(options.earlier or {}).get("--label", ()), options.label]
         source = sources.of_values({"data": {**data, "peers": options.number}})
         resolved = resolve(source, [ConfigChange("data.label", label, "--label") for label in labels], _ENTRY)
+        release_questions.check_table(experiment.own_table(resolved.config), seed=None)
         split = experiment.split_of(resolved.config, seed=None)
     for warning in protection.warnings(resolved):
         layout.say(f"warning: {warning}")

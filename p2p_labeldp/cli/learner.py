@@ -30,12 +30,14 @@ from p2p_labeldp.cli.output import last_screen, owner_instructions
 from p2p_labeldp.cli.typed_lines import typed_lines
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config import Config
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PreparedRun, Run, mixed_columns
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
 from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
 from p2p_labeldp.experiment.real_round.promised_flips import promised_flip
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
+from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network import key_state
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest
 from p2p_labeldp.network.options import bind_of, keys_in
@@ -112,28 +114,27 @@ def naming_listen() -> AbstractContextManager[None]:
 
 def first_plan(options: LearnerOptions, files: LearnerFiles, finished: FinishedKind) -> Any:
     """Reads the configuration or the table, and returns the plan of its kind of round."""
+    source, say = options.source, options.serving.say
     try:
-        return options.source.plan(notes=options.serving.say)
-    except ConfigurationError:
-        if (plan := _plan_of_signed_round(options, files, finished)) is None:
-            raise
-        return plan
+        return source.plan(notes=say, is_new=True)
+    except ConfigurationError as exc:
+        signed = _signed_round(options, files, finished)
+        if signed is not None and exc.code == release_questions.BEFORE_RELEASE:  # peers may have spent their labels
+            return source.plan(notes=say)
+        with suppress(ConfigurationError):
+            if (plan := learner_start.plan_despite_table(source, signed)) is not None:
+                return plan
+        raise
 
 
-def _plan_of_signed_round(
-    options: LearnerOptions, files: LearnerFiles, finished: FinishedKind
-) -> round_source.Plan | None:
-    """Returns the plan of the round that this key has signed, if any. Its table need not satisfy today's rules."""
+def _signed_round(options: LearnerOptions, files: LearnerFiles, finished: FinishedKind) -> SignedRound | None:
+    """Returns the round that this key has signed, if any. Its table need not satisfy today's rules."""
     with suppress(ConfigurationError), ExitStack() as opened:
         has_state = key_state.has_state(Path(files.key), options.state)
         store = opened.enter_context(closing(open_store(options, files.key))) if has_state else None
         proposal = None if options.manifest is None else proposal_in(options.manifest)
         setup = LearnerSetup(keys=keys_in(files.key), host="", port=0, store=store, proposal=proposal)
-        signed = learner_start.stored_round_of(setup)
-        if signed is None:
-            signed = finished_learner.round_in(files.out, setup.keys, finished)
-        plan: round_source.Plan | None = learner_start.plan_despite_table(options.source, signed)
-        return plan
+        return learner_start.stored_round_of(setup) or finished_learner.round_in(files.out, setup.keys, finished)
     return None
 
 

@@ -9,10 +9,10 @@ reader must not miss, so a seeded run begins by saying that it is not private.
 """
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from p2p_labeldp.data.user_tables.findings import about_several_rows
+from p2p_labeldp.data.user_tables.findings import KEPT_AS_ASKED, about_several_rows
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import chances, explanations, losses
 from p2p_labeldp.results import epsilon_scale, masked_rounds, peer_guarantee
@@ -113,6 +113,19 @@ def several_rows(notes: Iterable[str]) -> PrivacyClaim | None:
     return _SEVERAL_ROWS if about_several_rows(notes) else None
 
 
+def limits(notes: Sequence[str]) -> list[PrivacyClaim]:
+    """Returns what the owner of a table has accepted, as far as its ``notes`` show that."""
+    kept = [
+        PrivacyClaim(
+            "Kept columns can give labels or people away",
+            f"{note.removesuffix(KEPT_AS_ASKED)}public on request, and no epsilon covers what a public column reveals",
+        )
+        for note in notes
+        if note.endswith(KEPT_AS_ASKED)
+    ]
+    return [*filter(None, [several_rows(notes)]), *kept]
+
+
 def rated_subject(seed: int | None, notes: Iterable[str]) -> tuple[str, str]:
     """Returns the subject and the verb of the sentence that rates the protection."""
     subject = "protection of one row" if several_rows(notes) else "protection"
@@ -184,8 +197,7 @@ def statements(result: Result) -> list[PrivacyClaim]:
     if math.isinf(learner.epsilon):
         return [PrivacyClaim("The labels are not private", "the learner can learn them")]
     answer = [] if result.seed is None else [seeded(result.seed, "labels")]
-    if limit := several_rows(result.notes):
-        answer.append(limit)
+    answer += limits(result.notes)
     if result.claim:
         return [
             *answer,

@@ -13,6 +13,7 @@ from p2p_labeldp.cli.optional.study_options import Lines
 from p2p_labeldp.cli.options.data_source import OF_A_TABLE, TableOptions
 from p2p_labeldp.cli.usage.join import HIDDEN, UNLABELLED, JoinOptions
 from p2p_labeldp.data.labels import Example
+from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
 from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.options import bind_of
@@ -112,7 +113,7 @@ def _read_site(options: JoinOptions, invited: Invitation) -> _Site:
     choices = replace(
         reading.choices(),
         leave_out=_named_rows(options.leave_out, "--leave-out", HIDDEN, UNLABELLED),
-        keep=_named_rows(options.keep, "--keep", HIDDEN),
+        keep=_named_rows(options.keep, "--keep", HIDDEN, repr(REPEATED_PEOPLE), *map(repr, invited.study.features)),
     )
     progress = site_state.progress_in(directory)
     used_flip = progress.flip_probability if progress.bound and progress.study == invited.digest else None
@@ -178,8 +179,8 @@ def _refusal(reason: PrivacyError, own: _Site) -> Ending:
     return Ending(Exit.REFUSED, refusal)
 
 
-def _named_rows(given: str | list[str] | None, option: str, *allowed: str) -> tuple[str, ...]:
-    names = (given,) if isinstance(given, str) else tuple(given or ())
+def _named_rows(given: list[str] | None, option: str, *allowed: str) -> tuple[str, ...]:
+    names = tuple(given or ())
     for name in names:
         if repr(name) not in allowed:
             needed = " or ".join(allowed)

@@ -38,6 +38,7 @@ class UpdateSource(SourceKind):
         label: str | None,
         clusters: int | None,
         signed: Clustering | None,
+        is_new: bool,
     ) -> PublicRun:
         return of_learner(asked, say, label=label)
 

@@ -54,7 +54,7 @@ Keep = Annotated[
     list[str] | None,
     typer.Option(
         metavar="COLUMN",
-        help="Use this column even if it looks like an identifier or has many values; may be repeated.",
+        help="Publish this column despite a question, or despite its many values; may be repeated.",
     ),
 ]
 Separator = Annotated[str | None, typer.Option(metavar="C", help="Field separator. Default: detected.")]

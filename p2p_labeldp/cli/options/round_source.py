@@ -125,6 +125,7 @@ class SourceKind(Protocol):
         label: str | None,
         clusters: int | None,
         signed: Clustering | None,
+        is_new: bool,
     ) -> Plan:
         """Returns the plan of a configuration or table. ``label`` names the label of a table that has none."""
 
@@ -186,10 +187,10 @@ class CommandSource:
         return self._deployed[1] if self.subject is None else self.subject.resolved
 
     def round_of_labels(self) -> Config | PublicRound:
-        """Like ``plan``, but refuses private updates."""
+        """Like ``plan`` for a new round, but refuses private updates."""
         if self.name.endswith(UPDATES_SUFFIX) or self.resolved.entry.pipeline == "updates":
             raise not_for_labels()
-        return cast("Config | PublicRound", self.plan(notes=self.say))
+        return cast("Config | PublicRound", self.plan(notes=self.say, is_new=True))
 
     def check(self) -> None:
         """Refuses wrong options before anything slow is imported. Warnings are left to ``plan``."""
@@ -199,9 +200,17 @@ class CommandSource:
                 unused_keys.refuse(asked.config, Use("learner", source="features" if asked.own else "data"))
 
     def plan(
-        self, clusters: int | None = None, *, signed: Clustering | None = None, notes: _Say = lambda _note: None
+        self,
+        clusters: int | None = None,
+        *,
+        signed: Clustering | None = None,
+        notes: _Say = lambda _note: None,
+        is_new: bool = False,
     ) -> Plan:
-        """Returns the round of labels, or a run of private updates if the settings ask for one."""
+        """Returns the round of labels, or a run of private updates if the settings ask for one.
+
+        If the round ``is_new``, a table with one of the ``release_questions`` is refused.
+        """
         asked, pipeline = self.subject, self.kind
         if asked is None:
             data_source.warn_of_keys(self.resolved, Use("learner", pipeline, source="plan"), notes)
@@ -212,7 +221,9 @@ class CommandSource:
             notes(f"warning: {warning}")
         if asked.own:
             self._check_earlier_labels(asked.config, notes)
-        return _load(pipeline).plan(asked, notes, label=self.options.label, clusters=clusters, signed=signed)
+        return _load(pipeline).plan(
+            asked, notes, label=self.options.label, clusters=clusters, signed=signed, is_new=is_new
+        )
 
     def _check_earlier_labels(self, config: Config, say: _Say) -> None:
         """Refuses a public table that has any of several labels, because its peers would send that column."""
@@ -300,17 +311,18 @@ class LabelSource(SourceKind):
         label: str | None,
         clusters: int | None,
         signed: Clustering | None,
+        is_new: bool,
     ) -> Config | PublicRound:
         from p2p_labeldp.experiment import config_checks, default_count
         from p2p_labeldp.experiment.real_round import public_round
 
         config_checks.check_run_by_peers(asked.config)  # before a table is read and clustered
         if not asked.own:
-            return _of_configuration(asked, say)
+            return _of_configuration(asked, say, is_new=is_new)
         config = asked.config if clusters is None else with_value(asked.config, CLUSTERS.key, clusters)
         suggest = clusters is None and default_count.is_suggested(asked.resolved, engine=None)
         with renaming_field({**asked.options, "data.csv": "TABLE"}):
-            public = public_round.of_table(config, suggest=suggest, say=say, label=label, signed=signed)
+            public = public_round.of_table(config, suggest=suggest, say=say, label=label, signed=signed, is_new=is_new)
         say(feature_order(public.reading))
         return public
 
@@ -323,14 +335,17 @@ def _hurries_people(asked: data_source.Subject) -> bool:
     return _JOIN not in asked.resolved.given and exchange.deadlines.join < _SECONDS_BY_HAND
 
 
-def _of_configuration(asked: data_source.Subject, say: _Say) -> Config:
+def _of_configuration(asked: data_source.Subject, say: _Say, *, is_new: bool) -> Config:
     """Says how the labelled table of a configuration is read, if it has one, and chooses the number of clusters."""
+    from p2p_labeldp.data.user_tables.disclosure import release_questions
     from p2p_labeldp.data.user_tables.findings import merged
     from p2p_labeldp.experiment import configured_data, default_count
     from p2p_labeldp.experiment.real_round import public_round
 
     config = asked.config if "data.peers" in asked.resolved.given else public_round.with_rows_for_quorum(asked.config)
     table = configured_data.own_table(config)
+    if is_new:
+        release_questions.check_table(table, seed=None)
     for finding in merged(table.findings) if table else ():
         if not finding.reads_labels:  # the log of a learner is often kept
             say(f"note: {finding.text}")

@@ -72,7 +72,9 @@ class JoinOptions(Options):
     leave_out: Annotated[
         list[str] | None, typer.Option(metavar="ROWS", help=f"Leave out a workbook's {HIDDEN}, or {UNLABELLED}.")
     ] = None
-    keep: Annotated[str | None, typer.Option(metavar=HIDDEN, help="Take part with these rows too.")] = None
+    keep: Annotated[
+        list[str] | None, typer.Option(metavar="COLUMN", help=f"Send this column despite a question, or the {HIDDEN}.")
+    ] = None
     limits: SiteLimits
 
     @property

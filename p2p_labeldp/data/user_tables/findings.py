@@ -17,6 +17,8 @@ FIELD = "data.csv"
 LOST_BY_PANDAS = "pandas reads a class such as 'None' or 'NA' as missing, unless it gets keep_default_na=False"
 SEVERAL_ROWS = "the guarantee is for one row, and weaker for a person with several; keep one row for each person"
 """End of the warning about several rows of one person. Saved results are searched for it, so it must not change."""
+KEPT_AS_ASKED = "kept as the owner of the table asked, whatever that reveals"
+"""End of the note on kept columns. Saved results are searched for it too."""
 MOST_WORDS = 8  # categories that a summary names
 ROUTINE = (
     *("category", "codes", "dates", "decimal sign", "fractions", "gaps", "left out", "limit", "lists"),
@@ -91,6 +93,11 @@ def saved_notes(findings: Iterable[Finding]) -> tuple[str, ...]:
 def about_several_rows(notes: Iterable[str]) -> list[str]:
     """Returns those of the notes that warn of several rows of one person."""
     return [note for note in notes if note.endswith(SEVERAL_ROWS)]
+
+
+def about_limits(notes: Iterable[str]) -> list[str]:
+    """Returns those of the notes that limit the guarantee. A learner without the table needs them for its result."""
+    return [note for note in notes if note.endswith((SEVERAL_ROWS, KEPT_AS_ASKED))]
 
 
 def worded_notes(notes: Iterable[str], findings: Iterable[Finding]) -> tuple[str, ...]:

@@ -9,12 +9,13 @@ from pathlib import Path
 
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.choices import Choices
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import EQUAL_ROWS, diagnostics, disclosures
+from p2p_labeldp.data.user_tables.disclosure import release_questions
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import EQUAL_ROWS
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 from p2p_labeldp.errors import ConfigurationError
 
-ROUNDS = 4
+ROUNDS = 8
 """Maximum number of passes over a table. One is not enough, because an answer can raise a new question."""
 
 
@@ -49,15 +50,22 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
     return look, choices
 
 
+def _before_release(look: Look) -> Look:
+    """Adds what the labels show, and opens the questions that stop a private run."""
+    findings = look.findings if look.table is None else release_questions.of_table(look.table)
+    return replace(look, findings=tuple(replace(one, open=True) if one.stops_release else one for one in findings))
+
+
 def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     """Extends the examination of a table (``first``) by the notes and questions that its answers would bring up.
 
     Also returns options that answer all questions; None if a question has no suggested answer.
     """
+    first = _before_release(first)
     findings = dict.fromkeys(first.findings)
 
     def look_again(more: Choices) -> Look:
-        later = first.again(more)
+        later = _before_release(first.again(more))
         findings.update(dict.fromkeys(one for one in later.findings if one.answer))
         return later
 
@@ -66,15 +74,11 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     except ConfigurationError as exc:  # for example, the answers leave no column
         why = f"the suggested answers are not enough: {exc.message}"
         return replace(first, findings=(*findings, Finding(text=why, reads_labels=True, kind="unsettled"))), None
-    # An answer can change which rows are equal, so only the count of the last pass holds.
-    findings = {one: None for one in findings if EQUAL_ROWS not in one.text or one in last.findings}
+    # An answer can change which rows are equal, and which column is the strongest. So only the last pass holds.
+    outdated = {one for one in findings if EQUAL_ROWS in one.text or one.kind == "ranges"} - set(last.findings)
+    findings = {one: None for one in findings if one not in outdated}
     unread = {None, *(one.column for one in first.questions)}
-    findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in unread))
-    if last.table is not None:
-        revealing = disclosures(last.table.features, last.table.names, last.table.labels)
-        warnings = diagnostics(last.table.features, last.table.names, last.table.labels)
-        for kind, texts in (("disclosure", warnings), ("ranges", revealing.notes)):
-            findings.update(dict.fromkeys(Finding(text=text, reads_labels=True, kind=kind) for text in texts))
+    findings.update(dict.fromkeys(one for one in last.findings if one.open or one.reads_labels or one.column in unread))
     if last.questions:
         return replace(first, findings=tuple(findings)), None
     # A later answer can leave out a column that an earlier one has corrected, and `run` would warn of that reading.

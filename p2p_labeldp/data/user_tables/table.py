@@ -181,7 +181,7 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
     """
     options = choices or Choices()
     result = look_at(table_files.read(path, choices=options, label=label), label=label, choices=options)
-    unused_readings.warn(options, result.rows, result.columns, result.findings)
+    unused_readings.warn(options, result.rows, result.columns, result.findings, result.table)
     return result
 
 
@@ -311,7 +311,7 @@ def from_arrays(
             choices = Choices(classes=classes, decimal=".", keep=keep)
             notes = second_header.about_frame(labelled_table)
             result = _examine(rows, Cells.of(cells), label=label, choices=choices, notes=notes)
-            unused_readings.warn(choices, rows, result.columns, result.findings)
+            unused_readings.warn(choices, rows, result.columns, result.findings, result.table)
             return _require_settled_table(result)
         indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)
     if not (np.abs(table) < MAX_NUMBER).all():

@@ -6,7 +6,10 @@ can tell the numbers of clinics from ages.
 The warnings quote the options, and so cells of the table. They go to the screen or the caller, and are never saved.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
@@ -14,19 +17,34 @@ from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALU
 from p2p_labeldp.data.user_tables.columns.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.columns.feature_columns import MAX_MISSING
 from p2p_labeldp.data.user_tables.columns.number_formats import number
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.user_io.remedies import remedy
 
+if TYPE_CHECKING:
+    from p2p_labeldp.data.user_tables.table import UserTable
 
-def warn(choices: Choices, rows: Rows, columns: Iterable[ColumnSummary], findings: Iterable[Finding]) -> None:
-    """Warns of each option that did not change how ``rows`` were read, as ``columns`` describe that."""
+
+def warn(
+    choices: Choices,
+    rows: Rows,
+    columns: Iterable[ColumnSummary],
+    findings: Iterable[Finding],
+    table: UserTable | None = None,
+) -> None:
+    """Warns of each option that did not change how ``rows`` were read, as ``columns`` describe that.
+
+    A column of a ``table`` can also be kept to answer a question about it.
+    """
     unsettled = {finding.column for finding in findings if finding.open}
     summaries = {column.name: column for column in columns if column.name not in unsettled}
     about_read = _about_read(choices.read, rows, summaries)
-    about_keep = [*_about_keep(choices, rows, summaries), *_about_kept_numbers(choices, rows, summaries)]
-    warn_caller([*about_read, *about_keep], UserWarning)
+    about_numbers = dict(_about_kept_numbers(choices, rows, summaries))
+    answered = release_questions.columns_in_question(table) if table and about_numbers else set()
+    about_codes = [text for name, text in about_numbers.items() if name not in answered]
+    warn_caller([*about_read, *_about_keep(choices, rows, summaries), *about_codes], UserWarning)
 
 
 def _about_keep(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSummary]) -> Iterator[str]:
@@ -43,7 +61,9 @@ def _about_keep(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSumm
                 yield f"keeping {column.name!r} has no effect, because {_why_left_out(column)}"
 
 
-def _about_kept_numbers(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSummary]) -> Iterator[str]:
+def _about_kept_numbers(
+    choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSummary]
+) -> Iterator[tuple[str, str]]:
     """A pattern such as ``*`` is not meant for one column, and ``--read COLUMN:number`` has settled the question."""
     said = column_choices(choices.read, rows, absent=True)
     for name in dict.fromkeys(filter(None, map(rows.find, choices.keep))):
@@ -55,7 +75,7 @@ def _about_kept_numbers(choices: Choices, rows: Rows, summaries: Mapping[str, Co
             python = (
                 f"; for codes, use the type 'category' in a frame, or {name + ':category'!r} in data.read for a file"
             )
-            yield f"{name!r} is kept as one number, and not as categories" + remedy(options, python=python)
+            yield name, f"{name!r} is kept as one number, and not as categories" + remedy(options, python=python)
 
 
 def can_be_codes(cells: Cells) -> bool:

@@ -16,7 +16,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.data.user_tables.findings import about_several_rows
+from p2p_labeldp.data.user_tables.findings import about_limits
 from p2p_labeldp.events import Event, Listed, Settled, Signed, Traffic
 from p2p_labeldp.experiment import run_round
 from p2p_labeldp.experiment.conclusion import OriginFields, TrainingPlan, conclude
@@ -47,7 +47,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     sent = (sum(event.messages for event in traffic), sum(event.bytes for event in traffic)) if traffic else None
     played = _as_played(config, collected, events, run_round.noisy_of(prepared, collected), sent)
     guarantees = guarantees_of(prepared, collected.rosters, collected.counted, open_to_all=open_to_all)
-    notes = about_several_rows(prepared.notes)
+    notes = about_limits(prepared.notes)
     origin = OriginFields(
         peers=sum(roster.size for roster in collected.rosters),
         seed=None,

@@ -29,9 +29,9 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns import feature_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
-from p2p_labeldp.data.user_tables.disclosure import label_like_columns, published_cells
+from p2p_labeldp.data.user_tables.disclosure import published_cells, release_questions
 from p2p_labeldp.data.user_tables.files import table_layout
-from p2p_labeldp.data.user_tables.findings import about_several_rows
+from p2p_labeldp.data.user_tables.findings import about_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import (
     cluster_remarks,
@@ -70,7 +70,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         clustering: The fitted clusters, as a manifest has them.
         sizes: Number of rows in each cluster. The default lengths of the phases follow from them.
         version: Format version of the file.
-        notes: The warning that the peers' table has several rows of one person, for the result. It is set only then.
+        notes: What limits the guarantee of the peers' table, for the result. It is set only if there is something.
         table_rows: Number of rows of a learner's own table, for which ``sizes`` has the expected peers. It is not set
             in a file of ``deploy``, whose rows are its peers.
     """
@@ -152,7 +152,7 @@ def of(prepared: PreparedRun) -> PublicRound:
         reading=reading_of(prepared),
         clustering=prepared.parameters.clustering,
         sizes=prepared.sizes.tolist(),
-        notes=about_several_rows(prepared.notes) or msgspec.UNSET,
+        notes=about_limits(prepared.notes) or msgspec.UNSET,
     )
 
 
@@ -197,16 +197,17 @@ def of_table(
     say: Callable[[str], None],
     label: str | None = None,
     signed: Clustering | None = None,
+    is_new: bool = False,
 ) -> PublicRound:
     """Reads the table ``data.csv`` as public features for the classes ``data.classes``, and calls ``of_features``.
 
     Every column is a feature, unless it is left out. ``say`` receives notes on the table, and warnings. ``label`` is
-    the name of the label, which the table must not have.
+    the name of the label, which the table must not have. If the round ``is_new``, the ``release_questions`` stop it.
 
     Raises:
         ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
     """
-    rows, reading = read_features(config, say=say, label=label)
+    rows, reading = read_features(config, say=say, label=label, is_new=is_new)
     public_round = of_features(config, rows, reading, suggest=suggest, signed=signed)
     fitted = Clustering.from_payload(public_round.clustering)
     if single_rows := fitted.single_row_centres(rows):
@@ -251,7 +252,7 @@ def about_mixing(public: PublicRound, rows: npt.NDArray[np.float64]) -> str:
 
 
 def read_features(
-    config: Config, *, say: Callable[[str], None], label: str | None = None
+    config: Config, *, say: Callable[[str], None], label: str | None = None, is_new: bool = False
 ) -> tuple[npt.NDArray[np.float64], TableReading]:
     """Returns the features of the table ``data.csv``, which has no labels, and how its columns were read."""
     assert config.data.csv is not None
@@ -277,11 +278,13 @@ def read_features(
         )
         raise ConfigurationError(problem, field="data.label")
     rows, reading = extract_features(inspection, choices, classes=classes, label=label or "label")
-    for finding in inspection.findings:
-        say(f"note: {finding.text}")
-    for warning in label_warnings(reading):
+    revealing = release_questions.of_public_table(reading, rows, keep=choices.keep)
+    if is_new:
+        release_questions.refuse([*inspection.findings, *revealing])
+    for note in (*(finding.text for finding in inspection.findings), *published_cells.notes(reading.columns, rows)):
+        say(f"note: {note}")
+    for warning in (*(one.saved or one.text for one in revealing), *published_cells.about_rare_texts(reading.columns)):
         say(f"warning: {warning}")
-    warn_of_published_cells(reading, rows, say)
     return rows, reading
 
 
@@ -322,14 +325,6 @@ def extract_features(
         raise user_tables.UnsettledTable(seen.findings)
     encoded = feature_columns.features(seen.rows, label="", choices=choices)
     return encoded.matrix(), TableReading.of(seen.rows, label=label, classes=classes, columns=encoded.readings)
-
-
-def label_warnings(reading: TableReading) -> list[str]:
-    """Returns a warning for each column of a learner's table that may be the label, because it holds the classes."""
-    return [
-        f"column {name!r} holds the classes; if it is the label, a learner must not have it"
-        for name in label_like_columns.find(reading.columns, reading.classes, reading.label)
-    ]
 
 
 def of_features(

@@ -11,18 +11,20 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.labels import Example
-from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable
-from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS, ColumnChoice, check_column, chosen_rows
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable, UserTable
+from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS, ColumnChoice, check_column, chosen_rows, kept_by_name
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.columns.feature_columns import Features
 from p2p_labeldp.data.user_tables.columns.label_column import labelled_rows
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, table_error
 from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.sites.study import Study
+from p2p_labeldp.user_io.remedies import plainly
 from p2p_labeldp.user_io.wording import counted
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
@@ -94,7 +96,7 @@ def read_examples(
 
     Raises:
         ConfigurationError: The table does not fit the study, or the user must say whether hidden rows or rows
-            without a label take part.
+            without a label take part, or must answer one of the ``release_questions``.
     """
     whole = user_tables.read(
         path, choices=replace(choices, classes=study.classes), label=(study.label, *study.features)
@@ -116,12 +118,15 @@ def read_examples(
         raise UnsettledTable(about_rows)
     encoded = _encode_and_check(rows, study, choices.decimal)
     examples = labelled_examples(rows, study, encoded.features)
+    if used is None:
+        release_questions.refuse(about_rows)
+    revealed = _disclosure_lines(rows, study, examples, choices, is_new=used is None)
     ranges = (
         f"{name} {column.min():.6g} to {column.max():.6g} {feature.unit}".rstrip()
         for (name, feature), column in zip(study.features.items(), encoded.features.T, strict=True)
     )
     notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*about_rows, *encoded.findings)))]
-    return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *_disclosure_lines(rows, study, examples)]
+    return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *revealed]
 
 
 def _keep_labelled_rows(rows: Rows, study: Study, choices: Choices) -> tuple[Rows, list[Finding]]:
@@ -145,20 +150,47 @@ def sent_columns(rows: Rows, study: Study) -> list[str]:
     return [name for name in map(rows.find, study.features) if name]
 
 
-def _disclosure_lines(rows: Rows, study: Study, examples: list[Example]) -> list[str]:
-    """Returns what ``look`` says that the site's sent columns reveal, as notes and warnings."""
+def _disclosure_lines(
+    rows: Rows, study: Study, examples: list[Example], choices: Choices, *, is_new: bool
+) -> list[str]:
+    """Returns what the site's sent columns reveal, as notes and warnings. A site that ``is_new`` must have answered."""
     features = np.array([example.features for example in examples])
     labels = np.array([example.label for example in examples])
     sent = Features(source=sent_columns(rows, study), columns=list(features.T))
-    revealing = disclosure_warnings.disclosures(features, tuple(study.features), labels, remedy=_REMEDY)
+    kept = kept_by_name(choices, rows)
+    of_columns = disclosure_warnings.in_table(rows, sent, label=check_column(study.label, rows, FIELD), kept=kept)
+    table = UserTable(
+        features=features,
+        labels=labels,
+        label_space=LabelSpace(classes=study.classes),
+        names=tuple(sent.source),
+        notes=(),
+        findings=tuple(of_columns),
+        kept=kept,
+    )
+    findings = list(map(_for_site, release_questions.of_table(table)))
+    if is_new:
+        release_questions.refuse(findings)
+    notes = [finding.text for finding in findings if finding.kind != DISCLOSURE]
     warnings = [
         *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent.source if name in rows.hidden_columns),
-        *(one.saved or one.text for one in disclosure_warnings.in_table(rows, sent, label=study.label)),
-        *disclosure_warnings.diagnostics(features, tuple(study.features), labels, remedy=_REMEDY),
+        *(finding.text for finding in findings if finding.kind == DISCLOSURE),
     ]
     if len(labels) >= _MANY_ROWS and np.ptp(labels) == 0:
         warnings.append(
             f"all {len(labels):,} rows have the class {study.classes[labels[0]]!r}, and the learner sees the site of"
             " each row: if others know that your site has only such people, these labels are not protected"
         )
-    return [*(f"note: {text}" for text in revealing.notes), *(f"warning: {text}" for text in warnings)]
+    return [*(f"note: {text}" for text in notes), *(f"warning: {text}" for text in warnings)]
+
+
+def _for_site(finding: Finding) -> Finding:
+    """Replaces the advice to leave a column out, which a site cannot follow."""
+    if finding.answer:
+        keep = quoted(word for name in finding.answer[1::2] for word in ("--keep", name))
+        return replace(finding, text=f"{finding.saved}; {_REMEDY}, or add {keep} if the learner may see it", answer=())
+    if finding.kind == "ranges":
+        return replace(finding, text=finding.text.removesuffix(disclosure_warnings.LEAVE_IT_OUT) + _REMEDY)
+    if (statement := plainly(finding.wording)) != finding.text and not finding.stops_release:
+        return replace(finding, text=f"{statement}: {_REMEDY}")
+    return finding

@@ -56,9 +56,10 @@ def rated_table(rows: Sequence[Sequence[str]], notes: Iterable[str] = (), headin
     """Returns the table of guarantees. If the ``notes`` warn of several rows of one person, it is not praised."""
     rows = [(*cells, _implied_rating(rating, rows[place + 1 :])) for place, (*cells, rating) in enumerate(rows)]
     remarks: list[Part] = [_IMPLIED] if any(rating.endswith("*") for *_, rating in rows) else []
-    if limit := privacy_answer.several_rows(notes):
+    notes = list(notes)
+    if privacy_answer.several_rows(notes):
         rows = [(*cells, re.sub("strong|moderate", PER_ROW, rating)) for *cells, rating in rows]
-        remarks.append(Marked(Tone.WARNING, f"{limit.claim}:", f"{limit.reason}."))
+    remarks += [Marked(Tone.WARNING, f"{limit.claim}:", f"{limit.reason}.") for limit in privacy_answer.limits(notes)]
     return [TextTable(rows, (heading, *_HEADINGS[1:]), sides="<>><", short_names=_SHORT_NAMES), *remarks]
 
 

@@ -35,6 +35,7 @@ from p2p_labeldp.user_io import remedies
 DISCLOSURE = "disclosure"
 """Kind of the findings about a leak."""
 UNPROTECTED = "features are public, so these labels are not protected"
+LEAVE_IT_OUT = "leave it out"
 EQUAL_ROWS = "the features of an earlier row"
 TELLS = 0.98
 """A feature gets a warning if it alone predicts the label for at least this share of the rows."""
@@ -51,7 +52,9 @@ _PREFIX = r"(is|has|had|was|no[nt]?|un|sub|pre|post|prev|old|new|true)"
 YES_OR_NO = re.compile(r"(?i)yes|no( [a-z ]+)?|true|false|ja|nein|oui|non|s[ií]|none|unknown|[ynjtf]|[012](\.0)?")
 
 
-def question_about(columns: Sequence[str], text: str, *, kept: Collection[str], python: str = "data.keep") -> Finding:
+def question_about(
+    columns: Sequence[str], text: str, *, kept: Collection[object], python: str = "data.keep"
+) -> Finding:
     """Returns the question whether these columns may be public; a note if they are ``kept``.
 
     ``python`` is what a caller names them in: a key of the settings, or the argument ``keep``.
@@ -61,10 +64,9 @@ def question_about(columns: Sequence[str], text: str, *, kept: Collection[str], 
         return Finding(text=text, column=columns[0], kind=DISCLOSURE)
     leave_out, keep = (tuple(word for name in names for word in (option, name)) for option in ("--leave-out", "--keep"))
     it, its = ("them", "their") if names[1:] else ("it", "its")
-    removal = f"remove {it} from X" if python == "keep" else f"name {it} in data.leave_out"
     advice = remedies.remedy(
         f"; add {quoted(leave_out)}, or {quoted(keep)} if {its} values may be public",
-        python=f"; {removal}, or give {_as_argument(python, names)} if {its} values may be public",
+        python=f"; remove {it} from the features, or give {_as_argument(python, names)} if {its} values may be public",
     )
     return Finding(
         text=text + advice, saved=text, column=names[0], answer=leave_out, kind=DISCLOSURE, stops_release=True
@@ -193,11 +195,11 @@ def diagnostics(
 
 
 def disclosures(
-    features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer], *, remedy: str = ""
+    features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer]
 ) -> Disclosures:
     """Names features that give all labels away, or some. Reads labels, so its lines are for the local screen only.
 
-    ``features`` has shape (n, d), and ``labels`` has the class index of each row. ``remedy`` ends the note.
+    ``features`` has shape (n, d), and ``labels`` has the class index of each row.
     """
     if len(labels) < _MIN_ROWS:
         return Disclosures(sentences={}, notes=[])
@@ -238,7 +240,7 @@ def disclosures(
     others = [ranges for name, ranges in by_ranges.items() if name not in openings and column_of(name) not in partly]
     return Disclosures(
         sentences=sentences,
-        notes=_note_on_strongest(others, len(labels), remedy=remedy or "leave it out"),
+        notes=_note_on_strongest(others, len(labels)),
     )
 
 
@@ -249,14 +251,14 @@ def _is_definition(ranges: Ranges) -> bool:
     return ranges.share >= TELLS and ranges.errors <= _WRONG_OF_GUESSING * ranges.errors_of_guessing
 
 
-def _note_on_strongest(candidates: list[Ranges], rows: int, *, remedy: str) -> list[str]:
+def _note_on_strongest(candidates: list[Ranges], rows: int) -> list[str]:
     """Names one column only, because related measurements are often about equally strong."""
     if not candidates:
         return []
     strongest = max(candidates, key=lambda ranges: ranges.rows - ranges.errors)
     return [
         f"ranges of {strongest.name!r} give the label of {_share_of_rows(strongest, rows)}: a good measurement can do"
-        f" that, but features are public; if the label was derived from this column, {remedy}"
+        f" that, but features are public; if the label was derived from this column, {LEAVE_IT_OUT}"
     ]
 
 

@@ -39,18 +39,20 @@ _COORDINATE = re.compile(r"(?i)latitude|longitude|^(lat|lon|lng)$")
 _DATE_OR_LINK = re.compile(r"\d[./-]\d\d?[./-]\d|://")
 
 
-def warnings(columns: Columns, features: Floats) -> list[str]:
-    """Returns a warning for each column that is probably personal. ``features`` has the rows, shape (n, d).
-
-    It also returns that ``about_rare_texts``.
-    """
-    lines = about_rare_texts(columns)
+def personal(columns: Columns, features: Floats) -> dict[str, str]:
+    """Returns a sentence for each column that is probably personal. ``features`` has the rows, shape (n, d)."""
+    sentences = {}
     for column, single_texts in _with_single_texts(columns, features):
         if _is_personal(column, single_texts):
             cells = "its smallest, median and largest value" if isinstance(column, NumberColumn) else "all its texts"
-            advice = remedy("; --leave-out removes it", python="; drop this column")
-            lines.append(f"{quote(column.name)} may be personal, and {_EVERYBODY} {cells}" + advice)
-    return lines
+            sentences[column.name] = f"{quote(column.name)} may be personal, and {_EVERYBODY} {cells}"
+    return sentences
+
+
+def warnings(columns: Columns, features: Floats) -> list[str]:
+    """Returns the sentences of ``about_rare_texts``, and those of ``personal`` with their remedy."""
+    advice = remedy("; --leave-out removes it", python="; drop this column")
+    return [*about_rare_texts(columns), *(text + advice for text in personal(columns, features).values())]
 
 
 def about_rare_texts(columns: Columns) -> list[str]:

@@ -21,9 +21,10 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
+from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, label_like_columns, published_cells
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, question_about
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
     is_contact,
@@ -31,12 +32,16 @@ from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
     names_people_clearly,
 )
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import column_of, revealed_by_groups
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable
+from p2p_labeldp.data.user_tables.findings import KEPT_AS_ASKED, Finding, UnsettledTable
+from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import PrivacyError
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables.table import UserTable
+    from p2p_labeldp.data.user_tables.table_reading import TableReading
 
+BEFORE_RELEASE = "question before a release"
+"""Code of the errors of ``refuse``. A round that has begun goes on despite them."""
 _MOST_QUESTIONS = 5  # about revealing columns; the further ones share a question
 _TOY_ROWS = 20  # scikit-learn's estimator checks fit so many rows without a seed, with a rounded column as the label
 _EXAMINED_TEXTS = 1000  # of a column
@@ -59,13 +64,37 @@ def refuse(findings: Iterable[Finding], *, field: str | None = None) -> None:
     """
     questions = [replace(one, open=True, field=field or one.field) for one in findings if one.stops_release]
     if questions:
-        raise (RevealingTable if any(one.kind == DISCLOSURE for one in questions) else UnsettledTable)(questions)
+        error = (RevealingTable if any(one.kind == DISCLOSURE for one in questions) else UnsettledTable)(questions)
+        error.code = BEFORE_RELEASE
+        raise error
 
 
-def check_table(table: UserTable | None) -> None:
-    """Refuses the private release of a user's table that has an open question. Built-in data (None) have none."""
-    if table is not None:
-        refuse(of_table(table))
+def check_table(table: UserTable | None, *, seed: int | None, field: str | None = None) -> None:
+    """Refuses to release a user's table that has an open question. Built-in data (None) and seeded runs are public."""
+    if table is not None and seed is None:
+        refuse(of_table(table), field=field)
+
+
+def with_kept(table: UserTable, keep: Collection[str]) -> UserTable:
+    """Returns a table that has been read already with the answers in ``keep``."""
+    kept = table.kept | (kept_names(keep, table.names) if table.reading is None else set(keep))
+    findings = (
+        Finding(text=one.saved, column=one.column, kind=DISCLOSURE)
+        if one.kind == DISCLOSURE and one.stops_release and (one.column or REPEATED_PEOPLE) in kept
+        else one
+        for one in table.findings
+    )
+    return replace(table, kept=kept, findings=tuple(findings))
+
+
+def about_kept(table: UserTable) -> list[str]:
+    """Returns the note for a result whose owner has kept columns by name.
+
+    It names all of them, also one that was kept for its gaps, because which of them reveal labels must not be saved.
+    """
+    columns = table.names if table.reading is None else [column.name for column in table.reading.columns]
+    kept = [name for name in columns if name in table.kept]
+    return [f"{quote_list(kept)} {'are' if kept[1:] else 'is'} {KEPT_AS_ASKED}"] if kept else []
 
 
 def of_table(table: UserTable) -> list[Finding]:
@@ -79,6 +108,12 @@ def of_table(table: UserTable) -> list[Finding]:
         if name not in table.kept and _numbers_the_rows(column)
     ]
     return [*table.findings, *numbering, *_revealing(table.features, table.names, table.labels, sources, table.kept)]
+
+
+def columns_in_question(table: UserTable) -> set[str]:
+    """Returns the columns about which a leak is or was a question, whether or not they are kept."""
+    findings = [finding for finding in of_table(replace(table, kept=frozenset())) if finding.kind == DISCLOSURE]
+    return {name for finding in findings for name in (finding.column, *finding.answer[1::2]) if name}
 
 
 def of_arrays(
@@ -132,6 +167,26 @@ def _about_identifying(name: str, column: npt.NDArray[np.float64], texts: Sequen
     if is_identifier(name, column, rows=len(column)) or _numbers_the_rows(column):
         return f"{name!r} seems to number the rows: {_SHOWS_ORDER}"
     return ""
+
+
+def of_public_table(reading: TableReading, features: npt.NDArray[np.float64], *, keep: Iterable[str]) -> list[Finding]:
+    """Returns the findings on a learner's table, shape (n, d), which has no labels. Its peers send the same columns."""
+    names = [column.name for column in reading.columns]
+    kept = set(map(Rows.of_header(names).find, keep))
+    sentences = {
+        name: f"column {name!r} holds the classes; if it is the label, a learner must not have it"
+        for name in label_like_columns.find(reading.columns, reading.classes, reading.label)
+    }
+    sentences |= published_cells.personal(reading.columns, features)
+    questions = [question_about([name], text, kept=kept) for name, text in sentences.items()]
+    return [*questions, *_about_index(names, kept, python="data.keep")]
+
+
+def _about_index(names: Sequence[str], kept: Collection[str | None], *, python: str) -> list[Finding]:
+    return [
+        question_about([name], f"{name!r} is the index of a data frame: {_SHOWS_ORDER}", kept=kept, python=python)
+        for name in named_as_index(names)
+    ]
 
 
 def kept_names(keep: Collection[str], names: Sequence[str]) -> frozenset[str]:
