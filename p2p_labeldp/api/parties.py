@@ -7,6 +7,7 @@ import inspect
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -17,7 +18,7 @@ from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.common_settings import LOSS, QUORUM, SETTINGS
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.errors import ConfigurationError, InUse, refusing_path, reworded
 from p2p_labeldp.events import Event
 from p2p_labeldp.network import options, secret_or_id
 from p2p_labeldp.randomness import secure
@@ -102,7 +103,8 @@ def naming_arguments() -> Iterator[None]:
         yield
     except ConfigurationError as exc:
         field = (exc.field or "").removeprefix("--").replace("-", "_")
-        raise type(exc)(for_python(exc.wording), field=ARGUMENTS.get(field, field) or None, code=exc.code) from exc
+        same_kind = InUse if isinstance(exc, InUse) else partial(reworded, exc)
+        raise same_kind(for_python(exc.wording), field=ARGUMENTS.get(field, field) or None, code=exc.code) from exc
 
 
 def label_space_of(classes: Sequence[Any]) -> LabelSpace:

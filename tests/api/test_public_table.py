@@ -50,7 +50,7 @@ def test_a_frame_with_words_and_gaps_is_read_like_the_file_of_the_command():
     table = public_table.read(frame, CLASSES)
     assert (table.rows.tolist(), table.reading) == (rows.tolist(), reading)
     assert "'site'" in table.warnings[0]
-    assert "'ill' holds the classes" in table.privacy_warnings[0]
+    assert "'ill' holds the classes" in table.questions[0].text
 
 
 def test_an_array_with_a_gap_keeps_its_columns():

@@ -1,4 +1,4 @@
-"""``simulate`` and ``compare`` warn of features that reveal the labels or the order of the rows."""
+"""Functions that release nothing warn of features that reveal the labels or the order of the rows."""
 
 from functools import partial
 
@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp import compare, simulate
-from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.errors import PrivacyError, PrivacyWarning
 
 pd = pytest.importorskip("pandas")
 
@@ -14,7 +14,9 @@ RANDOM = np.random.default_rng(0)
 AGES, LABELS = RANDOM.integers(20, 90, 100), RANDOM.integers(2, size=100)
 WEIGHTS = RANDOM.normal(70, 9, 100)
 
-both = pytest.mark.parametrize("function", [simulate, partial(compare, trials=2)], ids=["simulate", "compare"])
+both = pytest.mark.parametrize(
+    "function", [partial(simulate, seed=0), partial(compare, trials=2)], ids=["simulate", "compare"]
+)
 
 
 @pytest.mark.slow
@@ -28,10 +30,10 @@ def test_a_label_left_in_the_features_gets_a_warning_at_the_callers_line(functio
 
 
 @pytest.mark.medium
-def test_a_label_left_in_the_table_of_a_configuration_gets_a_warning(tmp_path):
+def test_a_label_left_in_the_table_of_a_configuration_stops_a_private_run(tmp_path):
     pd.DataFrame({"age": AGES, "treated": LABELS, "ill": LABELS}).to_csv(tmp_path / "t.csv", index=False)
     (tmp_path / "t.toml").write_text(f"[data]\ncsv = '{tmp_path / 't.csv'}'\nlabel = 'ill'\n")
-    with pytest.warns(PrivacyWarning, match="'treated' alone reveals"):
+    with pytest.raises(PrivacyError, match="'treated' alone reveals"):
         simulate(data=str(tmp_path / "t.toml"), clusters=1)
 
 

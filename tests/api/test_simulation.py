@@ -20,6 +20,9 @@ pd = pytest.importorskip("pandas")
 SHORT_TRAINING = {"updates.rounds": 3, "data.peers": 100, "updates.central_epsilon": 0.1}
 
 
+KEPT = {"data.keep": ["x0"]}  # the label of ``rows`` is its sign
+
+
 def rows(n=200):
     random = np.random.default_rng(0)
     features = random.normal(size=(n, 2))
@@ -57,7 +60,7 @@ def test_columns_of_a_frame_are_found_by_name():
 @pytest.mark.slow
 def test_a_round_has_an_account_to_which_others_can_be_added():
     features, positive = rows(60)
-    done = simulate(X=features, y=positive, clusters=2, minimum_size=10)
+    done = simulate(X=features, y=positive, clusters=2, minimum_size=10, settings=KEPT)
     assert len({cluster.size for cluster in done.result.clusters}) == 2
     assert done.accountant.epsilon() == pytest.approx(done.epsilon, rel=1e-4)
     done.accountant.dp_sgd(noise_multiplier=2.0, sampling_probability=0.01, steps=100)
@@ -152,14 +155,14 @@ def test_errors_name_the_arguments_of_the_function(function, arguments, line):
 @pytest.mark.medium
 def test_classes_can_be_numbers():
     features, positive = rows()
-    done = simulate(X=features, y=positive.astype(int), classes=[0, 1, 2], clusters=2)
+    done = simulate(X=features, y=positive.astype(int), classes=[0, 1, 2], settings=KEPT, clusters=2)
     assert done.classes_.tolist() == [0, 1, 2]
 
 
 @pytest.mark.medium
 def test_notes_speak_of_arguments_and_not_of_options():
     features, positive = rows()
-    notes = simulate(X=features, y=positive, clusters=2).result.notes
+    notes = simulate(X=features, y=positive, clusters=2, settings=KEPT).result.notes
     assert any("name them with classes=" in note for note in notes)
 
 

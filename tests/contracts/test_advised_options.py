@@ -90,6 +90,7 @@ EXCEPTIONS = {
     "it is chosen by the command or function that was called": [
         ("config.repeats.", "--csv --seed --set data.csv data.label", ANYONE),
         ("config.conflicts.", "--set", ANYONE),
+        ("data.user_tables.disclosure.disclosure_warnings._as_argument", "keep= settings=", ANYONE),
         ("optional.updates.consent._refusal", "--public-table public=", DEPLOYING),
         ("config.lost_values.", "--set epsilon= flip=", ANYONE),
         ("experiment.repeat_check._other_table", "--csv --seed", ANYONE),
@@ -138,7 +139,7 @@ EXCEPTIONS = {
     "`config.table_preview` examines a table for its hidden columns, and drops all messages": [
         ("data.user_tables.", "--decimal --keep --leave-out --separator --sheet", "audit configs verify"),
         ("data.user_tables.columns.", "--keep --leave-out", "predict"),
-        ("data.user_tables.disclosure.", "--leave-out", "predict"),
+        ("data.user_tables.disclosure.", "--keep --leave-out", "predict"),
         ("data.user_tables.columns.label_column._Questions", "--classes", "configs join predict verify"),
         ("data.user_tables.columns.label_column.CLASSES_OPTION", "classes=", "audit() load() run_nodes()"),
     ],

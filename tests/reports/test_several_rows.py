@@ -11,13 +11,13 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import federate, simulate
 from p2p_labeldp.cli import main
-from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.errors import PrivacyError, PrivacyWarning
 from p2p_labeldp.reports import privacy_answer
 
 pytestmark = pytest.mark.medium
 
 LIMIT = "Some people are protected less"
-TABLE = ["visits.csv", "--label=ill"]
+TABLE = ["visits.csv", "--label=ill", "--keep=several rows"]
 
 
 @pytest.fixture(autouse=True)
@@ -25,7 +25,7 @@ def rows(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     random = np.random.default_rng(0)
     people = np.c_[random.choice(10**4, 60, replace=False), random.integers(20, 80, (60, 2))].repeat(6, axis=0)
-    table = np.c_[people, random.random(360).round(4), people[:, 0] % 2]
+    table = np.c_[people, random.random(360).round(4), random.integers(2, size=360)]
     np.savetxt("visits.csv", table, fmt="%g", delimiter=",", header="kod,wiek,waga,marker,ill", comments="")
     return table
 
@@ -64,9 +64,10 @@ def test_the_result_of_a_deployment_has_the_warning(monkeypatch):
     assert note.startswith("'kod' repeats")
 
 
-def test_a_function_warns(rows):
-    with pytest.warns(PrivacyWarning, match="'x0' repeats, up to 6 rows"):
-        run = simulate(X=rows[:, :-1], y=rows[:, -1], engine="population")
+def test_a_function_asks(rows):
+    with pytest.raises(PrivacyError, match="'x0' repeats, up to 6 rows"):
+        simulate(X=rows[:, :-1], y=rows[:, -1])
+    run = simulate(X=rows[:, :-1], y=rows[:, -1], settings={"data.keep": ["several rows"]})
     assert privacy_answer.statements(run.result)[0].claim == LIMIT
 
 

@@ -128,7 +128,7 @@ def test_notes_in_python_name_no_option_and_keep_the_names_of_columns():
     table = untidy_table()
     notes = "\n".join(simulate(X=table.drop(columns="ill"), y=table["ill"], seed=0).result.notes)
     assert re.findall(r"\S*--\S*", notes) == ["'a--b':"]
-    assert "features are public; remove it from X" in notes
+    assert "name them with classes=" in notes
 
 
 @pytest.mark.slow
@@ -145,7 +145,7 @@ def test_programs_get_plain_texts_that_every_encoder_takes(tmp_path):
         "notes": table.notes,
         "findings": [dataclasses.asdict(one) for one in table.findings],
         "features": features.notes,
-        "warnings": disclosure_warnings.warnings(rows, features, label="ill"),
+        "warnings": [one.text for one in disclosure_warnings.in_table(rows, features, label="ill")],
         "prepared": experiment.prepare(config, engine="population", seed=1).notes,
         "message": caught.value.message,
         "advice": verdict.mechanisms_by_trust(),
@@ -180,7 +180,7 @@ def test_the_page_of_a_new_run_has_no_option_and_needs_no_pattern(tmp_path, monk
     untidy_table().to_csv("table.csv", index=False)
     assert main(["run", "table.csv", "--label", "ill", "--engine", "population", "--seed", "0", "--out", "run"]) == 0
     assert main(["report", "run", "--out", "page.html"]) == 0
-    assert "--leave-out removes it" in Path("run/result.json").read_text()
+    assert "remove it with --leave-out" in Path("run/result.json").read_text()
     page = Path("page.html").read_text(encoding="utf-8").partition("<main>")[2]
     assert re.findall(r"(?<!\w)--[a-z]+", page) == []
     assert "if it reveals the label, no label is protected</li>" in page

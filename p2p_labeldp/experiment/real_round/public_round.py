@@ -283,7 +283,7 @@ def read_features(
         release_questions.refuse([*inspection.findings, *revealing])
     for note in (*(finding.text for finding in inspection.findings), *published_cells.notes(reading.columns, rows)):
         say(f"note: {note}")
-    for warning in (*(one.saved or one.text for one in revealing), *published_cells.about_rare_texts(reading.columns)):
+    for warning in (*(one.text for one in revealing), *published_cells.about_rare_texts(reading.columns)):
         say(f"warning: {warning}")
     return rows, reading
 
@@ -311,10 +311,14 @@ def with_rows_for_quorum(config: Config) -> Config:
 
 
 def warn_of_configured_table(config: Config, say: Callable[[str], None]) -> None:
-    """Calls ``warn_of_published_cells`` for the labelled table of a configuration, if it has one."""
+    """Names the rare texts of a configuration's labelled table that peers will see. Personal columns are questions."""
     table = configured_data.own_table(config)
-    if table is not None and table.reading is not None:
-        warn_of_published_cells(table.reading, table.features, say)
+    if table is None or table.reading is None:
+        return
+    for note in published_cells.notes(table.reading.columns, table.features):
+        say(f"note: {note}")
+    for warning in published_cells.about_rare_texts(table.reading.columns):
+        say(f"warning: {warning}")
 
 
 def extract_features(

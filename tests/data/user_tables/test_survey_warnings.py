@@ -32,7 +32,7 @@ def test_people_who_were_entered_twice_are_found_in_any_order(people, width, cop
     rows = survey(people)[:, :width]
     rows = np.vstack([rows, rows[:copies]])
     [warning] = repeated_rows(rows.T)
-    assert int(warning.split()[0]) >= copies
+    assert int(warning.text.split()[0]) >= copies
     assert repeated_rows(iter(rows[::-1].T)) == [warning]
 
 

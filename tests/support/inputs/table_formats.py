@@ -30,7 +30,7 @@ def told(found, kind, column=None):
 
 def warnings(found):
     """Returns the quoted columns and the numbers of each warning about disclosure."""
-    warned = (named(one.text) for one in found.findings if one.kind == "disclosure")
+    warned = (named(one.saved or one.text) for one in found.findings if one.kind == "disclosure")
     return [{name for name in names if not name.startswith("--")} for names in warned]
 
 

@@ -28,7 +28,10 @@ _RANDOM_ID = re.compile(r"(?=.*[a-f])[0-9a-f-]{24,}|R_[0-9a-z]{15}", re.IGNORECA
 _DATE_AND_TIME = re.compile(r"(\d{4}|\d[./-]\d\d?[./-]\d\d)\D.*?\d:(?P<minutes>\d\d)(:(?P<seconds>\d\d))?")
 _LONG_NUMBER = re.compile(r"\+?\d{5,}(\.0)?")
 
-_PERSONAL = re.compile(r"(?i)(name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|birth(?!s)|ssn|iban|passport)")
+_PERSONAL = re.compile(
+    r"(?i)name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|iban|passport"
+    r"|birth(?!s|[\W_]*(weight|wt|rate|ord))|(?<![a-z])ssn|ssn(?![a-z])"  # not "birth weight" or "breathlessness"
+)
 _PEOPLE = re.compile(rf"(^|_){PERSON_WORDS}s?(_?(id|code|no|nr|number|name))?$|^([pu]?id|[gu]uid)$")
 _ROLES = re.compile(
     r"(^|_)(who|whom|people|friend|author|contact|colleague|attendee|team|staff|doctor|physician|surgeon|nurse|teacher"

@@ -25,7 +25,7 @@ from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, label_like_columns, published_cells
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, question_about
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, about_personal, question_about
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
     is_contact,
     is_named_as_personal,
@@ -107,7 +107,11 @@ def of_table(table: UserTable) -> list[Finding]:
         for name, column in zip(table.names, table.features.T, strict=True)
         if name not in table.kept and _numbers_the_rows(column)
     ]
-    return [*table.findings, *numbering, *_revealing(table.features, table.names, table.labels, sources, table.kept)]
+    named = {finding.column for finding in table.findings if finding.kind == DISCLOSURE}
+    by_cells = () if table.reading is None else published_cells.personal(table.reading.columns, table.features)
+    personal = [question_about([name], about_personal(name), kept=table.kept) for name in by_cells if name not in named]
+    revealing = _revealing(table.features, table.names, table.labels, sources, table.kept)
+    return [*table.findings, *personal, *numbering, *revealing]
 
 
 def columns_in_question(table: UserTable) -> set[str]:
@@ -160,10 +164,10 @@ def of_arrays(
 def _about_identifying(name: str, column: npt.NDArray[np.float64], texts: Sequence[str]) -> str:
     """Says why a column of an array may identify people, if it may. The reader of a table leaves most of these out."""
     if any(map(is_contact, texts)) or (is_named_as_personal(name) and len(np.unique(column)) > 2):
-        return disclosure_warnings.about_personal(name)
+        return about_personal(name)
     if any(" " in text for text in texts):  # sentences differ in every row too, but they are not codes
         is_personal = names_people_clearly(name, ()) and 2 * column.max() > len(column)
-        return disclosure_warnings.about_personal(name) if is_personal else ""
+        return about_personal(name) if is_personal else ""
     if is_identifier(name, column, rows=len(column)) or _numbers_the_rows(column):
         return f"{name!r} seems to number the rows: {_SHOWS_ORDER}"
     return ""

@@ -12,7 +12,7 @@ from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
-from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.errors import PrivacyError, PrivacyWarning
 
 INDEX = "__index_level_0__"
 SORTED = pd.DataFrame({"dose": np.random.default_rng(0).normal(size=90).round(3), "ill": ["yes"] * 45 + ["no"] * 45})
@@ -80,9 +80,7 @@ def test_functions_that_use_all_columns_warn(tmp_path):
         async with open_round(frame, epsilon=1.0, **common):
             pass
 
-    for call in (
-        lambda: asyncio.run(lead()),
-        lambda: asyncio.run(take_part(frame.iloc[0], "no", learner="", key=tmp_path / "key", **common)),
-    ):
-        with pytest.raises(PrivacyWarning, match="is the index of a data frame"):
-            call()
+    with pytest.raises(PrivacyError, match="is the index of a data frame"):
+        asyncio.run(lead())
+    with pytest.raises(PrivacyWarning, match="is the index of a data frame"):
+        asyncio.run(take_part(frame.iloc[0], "no", learner="", key=tmp_path / "key", **common))

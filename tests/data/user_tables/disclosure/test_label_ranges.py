@@ -51,8 +51,8 @@ def test_exact_ranges_always_get_a_warning(rows, limits, classes):
     for seed in range(5):
         bmi = bmi_of(rows, seed)
         result = sentences(np.take(classes, np.digitize(bmi, limits)), bmi=bmi, age=bmi_of(rows, seed + 99))
-        [warning] = result.warnings
-        assert warning.startswith("'bmi' alone reveals the label of 100% of the rows:")
+        [warning] = result.sentences.values()
+        assert warning == "'bmi' alone reveals the label of 100% of the rows"
         assert result.notes == []
 
 
@@ -61,7 +61,7 @@ def test_gaps_do_not_hide_the_ranges():
     labels = np.digitize(bmi, LIMITS)
     gaps = np.arange(400) % 4 == 0
     for columns in ({"bmi": np.where(gaps, np.nan, bmi)}, {"bmi": np.where(gaps, 27, bmi), "bmi_missing": gaps}):
-        assert "100% of the rows in which it has a value" in sentences(labels, **columns).warnings[0]
+        assert "100% of the rows in which it has a value" in sentences(labels, **columns).sentences[("bmi",)]
 
 
 def test_only_the_strongest_column_with_inexact_ranges_gets_a_note():
@@ -72,27 +72,27 @@ def test_only_the_strongest_column_with_inexact_ranges_gets_a_note():
     result = sentences(labels, a=misplaced[12], b=misplaced[20], c=misplaced[14])
     [note] = result.notes
     assert note.startswith("ranges of 'b' give the label of 95% of the rows:")
-    assert result.warnings == []
+    assert result.sentences == {}
 
 
 @pytest.mark.parametrize("limit", [27, 36], ids=["even classes", "nine in ten have one class"])
 def test_a_risk_factor_gets_neither_warning_nor_note(limit):
     bmi = bmi_of(2000)
     result = sentences(bmi + np.random.default_rng(1).normal(0, 4, 2000) > limit, bmi=bmi)
-    assert result.warnings == result.notes == []
+    assert (result.sentences, result.notes) == ({}, [])
 
 
 def test_a_strong_test_for_a_rare_class_gets_only_a_note():
     marker = bmi_of(4000)
     result = sentences(marker + np.random.default_rng(1).normal(0, 1.5, 4000) > 36, marker=marker)
-    assert (len(result.warnings), len(result.notes)) == (0, 1)
+    assert (len(result.sentences), len(result.notes)) == (0, 1)
 
 
 def test_further_ranges_do_not_pick_single_rows_out_of_an_overlap():
     labels = np.repeat([0, 1, 2], 20)
     labels[[17, 42]] = 1
     result = sentences(labels, length=np.arange(60) / 7)
-    assert result.warnings == []
+    assert result.sentences == {}
     assert "97% of the rows" in result.notes[0]
 
 
@@ -110,7 +110,7 @@ def test_python_refuses_exact_ranges_and_is_quiet_about_a_good_measurement():
     with pytest.raises(PrivacyError, match="'bmi' alone reveals"):
         release_labels(pd.DataFrame({"bmi": bmi, "age": np.arange(120) * 7 % 121}), np.digitize(bmi, LIMITS))
     X, y = datasets.load_breast_cancer(return_X_y=True)
-    assert disclosures(X, tuple(map(str, range(30))), y).warnings == []
+    assert disclosures(X, tuple(map(str, range(30))), y).sentences == {}
 
 
 @pytest.mark.slow

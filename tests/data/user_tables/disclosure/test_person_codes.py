@@ -19,7 +19,7 @@ def warnings(columns, order=slice(None), labels=None, **choices):
     cells = [np.asarray(column).astype(str)[order].tolist() for column in (*columns.values(), labels)]
     rows = Rows(names=[*columns, "ill"], columns=cells, separator=",", notes=[])
     findings = look_at(rows, label="ill", choices=Choices(**choices)).findings
-    return about_several_rows(finding.text for finding in findings)
+    return about_several_rows(finding.saved or finding.text for finding in findings)
 
 
 def texts(numbers, prefix="M"):

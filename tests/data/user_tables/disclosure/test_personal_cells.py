@@ -80,13 +80,13 @@ def test_a_column_that_identifies_people_is_left_out_unless_it_is_kept(name, for
         ("LocationLatitude", cells_like("48.2{n}")),
     ],
 )
-def test_a_doubtful_column_stays_with_a_warning(name, cells):
+def test_a_doubtful_column_gets_a_question(name, cells):
     frame = saved_frame(name, cells)
     names, said = learner_reads()
     assert name in names
     assert f"warning: {name!r} may be personal" in said
-    [warning] = public_table.read(frame, LabelSpace(classes=CLASSES)).privacy_warnings
-    assert warning.endswith("drop this column")
+    [question] = public_table.read(frame, LabelSpace(classes=CLASSES)).questions
+    assert question.answer == ("--leave-out", name)
 
 
 @pytest.mark.parametrize(
@@ -126,12 +126,19 @@ def test_a_centre_that_is_one_row_gets_a_note():
     "command",
     [
         "deploy compose t.csv --label ill",
-        "deploy compose t.csv --label ill --set updates.rounds=2 --set data.test_share=0.2",
         "manifest create by-hand --set data.csv=t.csv --set data.label=ill --key k",
     ],
 )
-def test_a_labelled_table_gets_the_warning_too(capsys, command):
+def test_a_labelled_table_gets_the_question_too(capsys, command):
     saved_frame("tutor", ["a@example.org", "b@example.org"] * 60, ill=["no", "no", "yes"] * 40)
     main(["keygen", "k"])
-    assert main([*command.split(), "--out", "out"]) == 0
+    assert main([*command.split(), "--out", "out"]) == 2
+    assert "'tutor' may identify a person" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_rows_that_are_declared_public_get_a_warning(capsys):
+    saved_frame("tutor", ["a@example.org", "b@example.org"] * 60, ill=["no", "no", "yes"] * 40)
+    updates = ["--set=updates.rounds=2", "--set=data.test_share=0.2"]
+    assert main(["deploy", "compose", "t.csv", "--label=ill", *updates, "--out=out"]) == 0
     assert "warning: 'tutor' may be personal" in capsys.readouterr().err

@@ -11,7 +11,8 @@ from sklearn import datasets
 from p2p_labeldp import simulate
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data.user_tables import diagnostics
-from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.data.user_tables.disclosure import release_questions
+from p2p_labeldp.errors import PrivacyError
 
 ROWS = 600
 RANDOM = np.random.default_rng(0)
@@ -108,19 +109,21 @@ def test_ids_rare_values_and_risk_factors_are_no_codes_of_the_label(as_categorie
 
 def test_many_such_columns_share_a_line():
     columns = np.column_stack([ILL & (np.roll(OTHER, i) < 0.3) for i in range(9)]).astype(float)
-    assert len(diagnostics(columns, tuple("abcdefghi"), ILL.astype(int))) == 6
+    *single, rest = release_questions.of_arrays(columns, "abcdefghi", ILL.astype(int), repeats=False)
+    assert len(single) == 5
+    assert rest.answer[1::2] == tuple("fghi")
 
 
 @pytest.mark.slow
 def test_commands_and_functions_warn_and_no_file_has_the_warning(tmp_path, capsys):
     frame = pd.DataFrame({"weight": NORMAL, "severe": 1 * (ILL & (OTHER < 0.4))})
-    with pytest.warns(PrivacyWarning, match="'severe' alone reveals"):
+    with pytest.raises(PrivacyError, match="'severe' alone reveals"):
         simulate(X=frame, y=ILL)
     frame.assign(ill=ILL).to_csv(tmp_path / "t.csv", index=False)
     table, out = [str(tmp_path / "t.csv"), "--label", "ill"], tmp_path / "out"
     assert main(["look", *table, "--page", str(tmp_path / "look.html")]) == 0
     assert main(["look", *table]) == 0
     assert "'severe' alone reveals" in capsys.readouterr().out
-    assert main(["run", *table, "--engine", "population", "--out", str(out)]) == 0
+    assert main(["run", *table, "--keep", "severe", "--engine", "population", "--out", str(out)]) == 0
     assert "'severe' alone reveals" in capsys.readouterr().err
     assert not any(b"alone reveals" in file.read_bytes() for file in [*out.iterdir(), tmp_path / "look.html"])
