@@ -2,6 +2,9 @@
 
     python examples/true_probabilities.py
 
+`LabelDPClassifier` makes this correction itself, but releases the labels in each fit. This program is for labels that
+are noisy already, because you have released them once for several models, or your own application has flipped them.
+
 The table has invented ad impressions, of which about 2 % convert. The flips make that look like twice as many, so the
 program fits a curve that corrects the model's output. It needs pandas. The model and the curve read only released
 labels, so they cost no further privacy. The test rows are judged by their true labels, which are not protected.

@@ -10,6 +10,8 @@
 - ``frames``: converts the data frames that a model is to score
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
+- ``classifier_input``: checks the rows of that classifier; ``inner_scores`` reads the scores of the user's classifier,
+  and ``true_probabilities`` calibrates them
 - ``group_sizes``: what ``release_labels`` says about groups of one row, and groups that no real round accepts
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows``: how every model reads the rows that it is to score

@@ -2,33 +2,43 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, Self
 
 import numpy as np
 import numpy.typing as npt
+from scipy.special import log_softmax
 from sklearn.base import BaseEstimator, ClassifierMixin, clone
 from sklearn.dummy import DummyClassifier
 from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 from sklearn.utils.metaestimators import available_if
-from sklearn.utils.multiclass import check_classification_targets
-from sklearn.utils.validation import check_is_fitted, validate_data
+from sklearn.utils.validation import check_is_fitted
 
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
-from p2p_labeldp.api import array_warnings, given_parameters, inner_classifier
+from p2p_labeldp.api import (
+    array_warnings,
+    classifier_input,
+    given_parameters,
+    inner_classifier,
+    inner_scores,
+    true_probabilities,
+)
 from p2p_labeldp.api.accountant import Accountant, unrequested_accountant
-from p2p_labeldp.api.common_arguments import ENCODE_FIRST, OWN_MODEL_RECIPE
-from p2p_labeldp.api.released_labels import EPSILON, MINIMUM_SIZE, EpsilonLimit, UnusedEpsilon, release_labels
+from p2p_labeldp.api.released_labels import (
+    EPSILON,
+    MINIMUM_SIZE,
+    EpsilonLimit,
+    ReleasedLabels,
+    UnusedEpsilon,
+    release_labels,
+)
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
-from p2p_labeldp.data.labels import RATINGS_RECIPE
-from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.learning import cluster_means, penalty
+from p2p_labeldp.learning.class_calibration import ClassCalibration
 from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.user_io.unknown_arguments import explains_arguments
@@ -37,43 +47,19 @@ _SEEDED = (
     "random_state is set, so this fit is not private, whatever epsilon_ says: the seed gives every flip, and a saved"
     " classifier contains it; use random_state=None for labels that need protection"
 )
-_TEXT_OR_GAP = re.compile(r".* (string|dtype) to float.*|dtype='numeric' is not [^.]*|Input X contains NaN|.*'NAType'")
 
 
-def _inner_has(method: str) -> Callable[[LabelDPClassifier], bool]:
-    """Returns a test of whether the inner classifier has ``method``. The default classifier has all of them."""
-
-    def has(model: LabelDPClassifier) -> bool:
-        inner = getattr(model, "estimator_", model.estimator)
-        if isinstance(inner, DummyClassifier) and (model.estimator is None or hasattr(model.estimator, method)):
-            return True  # it replaces the classifier if all released labels are equal
-        return inner is None or hasattr(inner, method)
-
-    return has
-
-
-def _check_labels(y: npt.NDArray[Any]) -> None:
-    """Adds a remedy to scikit-learn's refusal of continuous labels. Its checks expect its own words too."""
-    try:
-        check_classification_targets(y)
-    except ValueError as exc:
-        if np.issubdtype(y.dtype, np.floating):
-            exc.args = (f"{exc} To estimate a number, see {RATINGS_RECIPE}",)
-        raise
-
-
-@contextmanager
-def _advising_on(X: Any) -> Iterator[None]:
-    """Adds a remedy to scikit-learn's refusal of features that are not plain numbers, and keeps the error's class."""
-    try:
-        yield
-    except (TypeError, ValueError) as exc:
-        if problem := vector_advice.about_form(X):  # scikit-learn advises toarray, also for a matrix of words
-            in_pipeline = f"; for a table, see {OWN_MODEL_RECIPE}" if hasattr(X, "toarray") else ""
-            exc.args = (f"X: {problem}{in_pipeline}",)
-        elif refusal := _TEXT_OR_GAP.match(str(exc)):  # it advises models that accept gaps, but clustering does not
-            exc.args = (f"X: {refusal[0]}; {ENCODE_FIRST}",)
-        raise
+def _has_probabilities(model: LabelDPClassifier) -> bool:
+    """Returns whether the model has ``predict_proba``. scikit-learn shows this error as the cause of its own."""
+    if not hasattr(model, "estimator_"):
+        obstacle = true_probabilities.obstacle(model.mechanism)
+    elif model._calibration is None and not model._obstacle:  # an earlier version has pickled it
+        return hasattr(model.estimator_, "predict_proba")
+    else:
+        obstacle = model._obstacle
+    if obstacle:
+        raise AttributeError(obstacle)
+    return True
 
 
 class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  # scikit-learn has no types
@@ -88,16 +74,20 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     **The account does not cover stratified splits.** With ``cv=5`` or ``stratify=y``, scikit-learn chooses the rows of
     a fit by their true labels, and the fitted model shows which rows it got. Use ``cv=KFold(5)`` instead.
 
-    The order of the rows is public too, so it must not depend on the labels. ``fit`` issues the same warnings as
-    ``release_labels``. It also warns if ``random_state`` is set, because the seed reveals every flip.
+    The columns, the order of the rows and the groups are public too, so ``fit`` refuses those that reveal labels, as
+    ``release_labels`` does. It warns if ``random_state`` is set, because the seed reveals every flip.
 
     A mistake in the inner classifier should cost no privacy, so its parameters are checked before the release. With an
-    ``accountant``, it is also tried on a few rows with made-up labels.
+    ``accountant``, or features that are not numbers, it is also tried with made-up labels.
 
     A given ``estimator`` is trained on each released label as it is, which a configuration calls the method ``plain``.
     The default one is too, except that it gets the method ``means`` for resampled labels of three or more classes.
-    The inner classifier's warnings reach the caller unchanged, and ``predict_proba``, ``predict_log_proba`` and
-    ``decision_function`` exist if it has them. For calibrated risks, use ``simulate`` with ``method="risk"``.
+    Its warnings reach the caller unchanged, and it becomes ``estimator_``, which predicts the noisy label.
+
+    The methods of this class predict the true label. For that, ``fit`` trains four more copies of the estimator, each
+    without a quarter of the rows, and calibrates their scores for the known noise. This reads only released labels.
+    It is possible for ``resampling``, ``uniform_rr``, ``masked_counts``, and two classes of ``masked_feature_sums``.
+    Otherwise there is no ``predict_proba``, and ``predict`` and ``decision_function`` are those of the estimator.
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
@@ -107,6 +97,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         flip_probability: Another name of ``flip``.
         mechanism: Key of the mechanism that randomizes the labels, or your own class; see ``release_labels``.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
+        keep: Columns that may be public whatever they reveal, by their names or positions; see ``release_labels``.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer rows are merged. A smaller ``cluster_size`` lowers only the default.
@@ -136,11 +127,16 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     # For a classifier that an earlier version has pickled.
     rule: str | None = None
+    keep: Sequence[str | int] | None = None
     cluster_size: int | None = None
     flip: float | None = None
     flip_probability: float | None = None
     adversary: Adversary | None = None
     _given_names: frozenset[str] = frozenset()
+    _calibration: ClassCalibration | None = None
+    _obstacle = ""  # why a fit has no calibration
+    _takes_frames = False  # whether the estimator gets X as it was given, and not as an array
+    _needs_numbers = True
 
     @explains_arguments
     @given_parameters.recorded
@@ -153,6 +149,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         flip_probability: float | None = None,
         mechanism: str | object = "resampling",
         classes: Sequence[Any] | None = None,
+        keep: Sequence[str | int] | None = None,
         clusters: int | None = None,
         cluster_size: int | None = None,
         minimum_size: int = 20,
@@ -168,6 +165,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.flip_probability = flip_probability
         self.mechanism = mechanism
         self.classes = classes
+        self.keep = keep
         self.clusters = clusters
         self.cluster_size = cluster_size
         self.minimum_size = minimum_size
@@ -195,12 +193,13 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     @explains_arguments
     def fit(
-        self, X: Any, y: Any, groups: npt.ArrayLike | None = None, peers: Iterable[Hashable] | None = None
+        self, X: Any, y: Any, *, groups: npt.ArrayLike | None = None, peers: Iterable[Hashable] | None = None
     ) -> LabelDPClassifier:
-        """Releases the labels and trains on them. No row is held out.
+        """Releases the labels and trains on them. If it raises an error, the model stays as it was.
 
         Args:
-            X: Public features, shape (n, d), finite numbers. Encode texts and fill in missing values first.
+            X: Public features, shape (n, d), finite numbers. With ``groups`` and an ``estimator``, they can be anything
+                that the estimator reads, such as texts or a sparse matrix.
             y: Private labels, shape (n,).
             groups: Public cluster of each row, shape (n,). Default: clusters of the features.
             peers: Ids of the labels' owners, shape (n,). With ids, each label is charged only for the fits that use it.
@@ -208,101 +207,54 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         Raises:
             ValueError: The data fail scikit-learn's input validation.
             ConfigurationError: A parameter is out of range.
+            PrivacyError: The rows would reveal labels. Nothing was released.
             BudgetExhausted: The accountant's budget does not allow another fit.
         """
         given_parameters.refuse_own_values(self)
-        frame = X if hasattr(X, "columns") else None  # warnings name its columns
-        nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
-        with _advising_on(X):
-            X, y = validate_data(self, X, y, ensure_min_samples=2)
-        y = y if nullable is None else y.astype(nullable)
-        _check_labels(y)
-        if self.classes is None and np.unique(y).size == 1:
-            raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
-        if self.estimator is not None:
-            inner_classifier.check(self.estimator)
-            if self.accountant is not None:  # it can have a budget, which is worth the time of a trial
-                inner_classifier.rehearse(
-                    self._fit_inner, X, frame, inner_classifier.classes_of(y, classes=self.classes)
-                )
-        if self.random_state is not None:
-            array_warnings.warn([_SEEDED])
-        epsilon = self.epsilon
-        if (self.flip is not None or self.flip_probability is not None) and epsilon == EPSILON:
-            epsilon = EpsilonLimit(epsilon) if "epsilon" in self._given_names else UnusedEpsilon(epsilon)
-        has_minimum = "minimum_size" in self._given_names or self.minimum_size != MINIMUM_SIZE
-        released = release_labels(
-            X if frame is None else frame,
-            y,
-            epsilon=epsilon,
-            flip=self.flip,
-            flip_probability=self.flip_probability,
-            mechanism=self.mechanism,
-            classes=self.classes,
-            groups=groups,
-            clusters=self.clusters,
-            cluster_size=self.cluster_size,
-            minimum_size=self.minimum_size if has_minimum else MINIMUM_SIZE,
-            tolerated_loss=self.tolerated_loss,
-            accountant=self.accountant_,
-            peers=peers,
-            random_state=self.random_state,
-            adversary=self.adversary,
-            rule=self.rule,
-        )
-        self.classes_ = released.classes
-        self.labels_ = released.y
-        self.clusters_ = released.cluster
-        self.flip_probability_ = released.flip_probability
-        self.rule_ = released.rule
-        self.delta_ = released.delta
-        self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
-        self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
-        if self.estimator is None and np.unique(released.y).size > 1:
-            self.estimator_ = self._fit_default(X)
-            self._takes_frames = False
-        else:
-            self.estimator_, self._takes_frames = self._fit_inner(
-                X, None if self.estimator is None else frame, released.y
-            )
+        _ = self.accountant_  # creates it now, because it must remember a release whose training fails
+        before = dict(vars(self))
+        try:
+            self._release_and_train(X, y, groups, peers)
+        except BaseException:
+            self.__dict__ = before
+            raise
         return self
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
-        """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``."""
-        check_is_fitted(self)
-        predictions: npt.NDArray[Any] = self.estimator_.predict(self._validate_features(X))
-        return predictions
+        """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``.
 
-    @available_if(_inner_has("predict_proba"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
-    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
-        """Returns class probabilities of the noisy label, not the true label: shape (n, K), ordered as ``classes_``."""
-        check_is_fitted(self)
-        return self._by_class(self.estimator_.predict_proba(self._validate_features(X)), absent=0.0)
-
-    @available_if(_inner_has("predict_log_proba"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
-    def predict_log_proba(self, X: Any) -> npt.NDArray[np.float64]:
-        """Returns the logarithms of ``predict_proba``; minus infinity for a class that no released label has."""
-        check_is_fitted(self)
-        with np.errstate(divide="ignore"):
-            return self._by_class(self.estimator_.predict_log_proba(self._validate_features(X)), absent=-np.inf)
-
-    @available_if(_inner_has("decision_function"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
-    def decision_function(self, X: Any) -> npt.NDArray[np.float64]:
-        """Returns the inner classifier's scores: shape (n,) for the second of two classes, otherwise (n, K).
-
-        The columns are ordered as ``classes_``. A class that no released label has gets a score below all others.
+        A rare class is seldom the most probable one. To find its rows, set a threshold on ``predict_proba``.
         """
-        check_is_fitted(self)
-        inner = self.estimator_
         checked = self._validate_features(X)
-        if not hasattr(inner, "decision_function"):  # all released labels are equal, so all rows get the same score
-            scores = self._by_class(inner.predict_proba(checked), absent=0.0)
-            return scores[:, 1] - scores[:, 0] if len(self.classes_) == 2 else scores
-        known: npt.NDArray[np.float64] = inner.decision_function(checked)
-        if len(inner.classes_) == len(self.classes_):
-            return known
-        columns = np.column_stack([-known, known]) if known.ndim == 1 else known
-        return self._by_class(columns, absent=float(np.finfo(np.float32).min))
+        if self._calibration is None:
+            return np.asarray(self.estimator_.predict(checked))
+        return np.asarray(self.classes_[self._probabilities(checked).argmax(axis=1)])
+
+    @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
+    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns the probability of each true class: shape (n, K), ordered as ``classes_``.
+
+        A classifier that was pickled by version 0.15.0 or earlier still gives the probabilities of the noisy label.
+        """
+        return self._probabilities(self._validate_features(X))
+
+    @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
+    def predict_log_proba(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns the logarithms of ``predict_proba``."""
+        probabilities = self.predict_proba(X)
+        with np.errstate(divide="ignore"):
+            return np.asarray(np.log(probabilities))
+
+    def decision_function(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns the log odds of the second of two classes, shape (n,), or the log probabilities of more, (n, K).
+
+        A model without ``predict_proba`` returns the estimator's scores in the same shape.
+        """
+        checked = self._validate_features(X)
+        if self._calibration is None:
+            return inner_scores.decision_function(self.estimator_, checked, self.classes_)
+        logits = self._calibration.logits(inner_scores.scores(self.estimator_, checked, self.classes_))
+        return inner_scores.as_decisions(log_softmax(logits, axis=1))
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
         """Returns the accuracy on true labels. It reads them, so the result is not private."""
@@ -326,7 +278,77 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks
         return tags
 
-    def _fit_default(self, array: Any) -> Any:
+    def _release_and_train(
+        self, X: Any, y: Any, groups: npt.ArrayLike | None, peers: Iterable[Hashable] | None
+    ) -> None:
+        needs_numbers = groups is None or self.estimator is None
+        array, y = classifier_input.for_training(self, X, y, needs_numbers=needs_numbers)
+        given = X if array is None or hasattr(X, "columns") else None  # the checks name the columns of a frame
+        if self.classes is None and np.unique(y).size == 1:
+            raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
+        if self.estimator is not None:
+            inner_classifier.check(self.estimator)
+            # A trial is worth its time if the accountant can have a budget, or if nothing has checked the features.
+            if self.accountant is not None or array is None:
+                classes = inner_classifier.classes_of(y, classes=self.classes)
+                inner_classifier.rehearse(self._fit_inner, array, given, classes, len(y))
+        released = self._release(array if given is None else given, y, groups, peers)
+        given = None if given is None else released.X  # a model could store the old index, which can reveal labels
+        self.classes_ = released.classes
+        self.labels_ = released.y
+        self.clusters_ = released.cluster
+        self.flip_probability_ = released.flip_probability
+        self.rule_ = released.rule
+        self.delta_ = released.delta
+        self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
+        self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
+        self._needs_numbers = array is not None
+        if self.estimator is None:
+            self.estimator_, self._takes_frames = self._fit_rows(array, np.arange(len(y))), False
+        else:
+            self.estimator_, self._takes_frames = self._fit_inner(array, given, released.y)
+        self._calibration, self._obstacle = true_probabilities.calibration_of(
+            self.estimator_, self._fit_rows, given if self._takes_frames else array, released, self.mechanism
+        )
+
+    def _release(
+        self, X: Any, y: Any, groups: npt.ArrayLike | None, peers: Iterable[Hashable] | None
+    ) -> ReleasedLabels:
+        if self.random_state is not None:
+            array_warnings.warn([_SEEDED])
+        epsilon = self.epsilon
+        if (self.flip is not None or self.flip_probability is not None) and epsilon == EPSILON:
+            epsilon = EpsilonLimit(epsilon) if "epsilon" in self._given_names else UnusedEpsilon(epsilon)
+        has_minimum = "minimum_size" in self._given_names or self.minimum_size != MINIMUM_SIZE
+        return release_labels(
+            X,
+            y,
+            epsilon=epsilon,
+            flip=self.flip,
+            flip_probability=self.flip_probability,
+            mechanism=self.mechanism,
+            classes=self.classes,
+            keep=self.keep,
+            groups=groups,
+            clusters=self.clusters,
+            cluster_size=self.cluster_size,
+            minimum_size=self.minimum_size if has_minimum else MINIMUM_SIZE,
+            tolerated_loss=self.tolerated_loss,
+            accountant=self.accountant_,
+            peers=peers,
+            random_state=self.random_state,
+            adversary=self.adversary,
+            rule=self.rule,
+        )
+
+    def _fit_rows(self, X: Any, rows: npt.NDArray[np.intp]) -> Any:
+        """Returns the inner classifier, trained on the released labels at the positions ``rows``, whose rows are X."""
+        labels = self.labels_[rows]
+        if self.estimator is None and (labels != labels[0]).any():
+            return self._fit_default(X, labels, self.clusters_[rows])
+        return self._make_inner(labels).fit(X, labels)
+
+    def _fit_default(self, array: Any, labels: npt.NDArray[Any], clusters: npt.NDArray[np.int64]) -> Any:
         """Returns logistic regression on the released labels, with the penalty and the method that suit their noise."""
         classes = len(self.classes_)
         resampled = self.mechanism == RESAMPLING
@@ -339,8 +361,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         c = penalty.inverse_strength(classes=classes, features=array.shape[1], noise=noise)
         model = LogisticRegression(**l2_penalty(c), max_iter=1000)
         if resampled and classes > 2:
-            return cluster_means.fit(model, array, self.labels_, self.clusters_)
-        return make_pipeline(StandardScaler(), model).fit(array, self.labels_)
+            return cluster_means.fit(model, array, labels, clusters)
+        return make_pipeline(StandardScaler(), model).fit(array, labels)
 
     def _fit_inner(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> tuple[Any, bool]:
         """Returns the trained inner classifier, and whether it has taken the frame.
@@ -351,20 +373,19 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             features = array if frame is None else frame
             return self._make_inner(labels).fit(features, labels), frame is not None
         except Exception:  # each library of frames has its own error for an index
-            if frame is None:
+            if frame is None or array is None:
                 raise
             return self._fit_inner(array, None, labels)
 
-    def _by_class(self, known: Any, *, absent: float) -> npt.NDArray[np.float64]:
-        """Adds a column with the value ``absent`` for each class that the inner classifier has not seen."""
-        columns = np.full((len(known), len(self.classes_)), absent, dtype=np.float64)
-        columns[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
-        return columns
+    def _probabilities(self, checked: Any) -> npt.NDArray[np.float64]:
+        if self._calibration is None:
+            return inner_scores.shares(self.estimator_, checked, self.classes_)
+        return self._calibration.probabilities(inner_scores.scores(self.estimator_, checked, self.classes_))
 
     def _validate_features(self, X: Any) -> Any:
-        with _advising_on(X):
-            array = validate_data(self, X, reset=False)
-        return X if getattr(self, "_takes_frames", False) else array
+        check_is_fitted(self)
+        array = classifier_input.for_prediction(self, X, needs_numbers=self._needs_numbers)
+        return X if self._takes_frames else array
 
     def _make_inner(self, labels: npt.NDArray[Any]) -> Any:
         if (labels == labels[0]).all():

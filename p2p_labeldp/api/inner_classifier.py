@@ -15,8 +15,9 @@ import numpy as np
 import numpy.typing as npt
 from sklearn.base import clone
 from sklearn.pipeline import Pipeline
+from sklearn.utils import _safe_indexing, indexable
 
-from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.hidden_warnings import hiding
 from p2p_labeldp.user_io.plain_values import plain_arguments
 
@@ -34,16 +35,13 @@ def check(estimator: Any) -> None:
         last = last.steps[-1][1]
     # Some have `predict` only after `fit`, such as a stack of classifiers. Their class has it already.
     predicts = any(hasattr(owner, name) for owner in (last, type(last)) for name in _PREDICTIONS)
-    is_custom = not isinstance(last, str | None) and not type(last).__module__.startswith("sklearn.")
-    if not hasattr(estimator, "fit") or not (predicts or (is_custom and not hasattr(last, "transform"))):
+    if not hasattr(estimator, "fit") or not predicts:
         hint = "; write epsilon= before a number" if isinstance(estimator, int | float) else ""
         raise ConfigurationError(
             f"{reprlib.repr(estimator)} given; a classifier with fit and predict is needed, such as"
             f" LogisticRegression(){hint}",
             field="estimator",
         )
-    if not predicts:
-        warn_caller([f"estimator: {type(last).__name__} has no method predict, unless fit creates one"], UserWarning)
     _check_parameters(clone(estimator))
 
 
@@ -74,31 +72,37 @@ def classes_of(y: Any, *, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
     return named.astype(present.dtype) if len(named) == len(present) else named
 
 
-def _rows_of(frame: Any, positions: npt.NDArray[np.int64]) -> Any:
+def rows_of(X: Any, positions: npt.NDArray[np.intp]) -> Any:
     """Selects rows by position. pandas and PyArrow have a method for that, and polars takes them as an index."""
-    return frame.take(positions) if hasattr(frame, "take") else frame[positions]
+    if hasattr(X, "columns"):
+        return X.take(positions) if hasattr(X, "take") else X[positions]
+    return _safe_indexing(indexable(X)[0], positions)  # scikit-learn documents this function, despite its name
 
 
-def rehearse(fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, classes: npt.NDArray[Any]) -> None:
+def rehearse(
+    fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, classes: npt.NDArray[Any], rows: int
+) -> None:
     """Trains on made-up labels, and raises the error of that training. This finds faults that the features cause.
 
-    ``fit`` takes the features as an array and as a frame, which can be None, and the labels. A few rows are tried
-    first. Only if they fail, which can be because they are few, all rows decide. The labels follow a feature, because
-    some classifiers refuse labels that nothing predicts. Others refuse labels that a feature predicts perfectly, or
-    need a rare class, so such labels are tried too before the error counts.
+    ``fit`` takes the features as an array of numbers and as they were given, one of which can be None, and the labels.
+    Of an array, a few rows are tried first. Only if they fail, which can be because they are few, all rows decide.
+    Other features can have a gap in any row, so all are tried. The labels follow a feature, because some classifiers
+    refuse labels that nothing predicts. Others refuse labels that a feature predicts perfectly, or need a rare class,
+    so such labels are tried too before the error counts.
     """
-    rows = len(array)
+    feature = np.random.default_rng(1).random(rows) if array is None else array[:, array.std(axis=0).argmax()]
     state = np.random.get_state()
-    ranks = array[:, array.std(axis=0).argmax()].argsort().argsort() / rows
+    ranks = feature.argsort().argsort() / rows
     labels = classes[(ranks * len(classes)).astype(np.int64)]
     blurred = (ranks + np.random.default_rng(0).random(rows)).argsort().argsort() / rows
     others = [classes[(share * len(classes)).astype(np.int64)] for share in (blurred, blurred**6, blurred ** (1 / 3))]
     few = np.unique(np.linspace(0, rows - 1, _TRIAL_ROWS).astype(np.int64))
     try:
         with hiding(), joblib.parallel_config("sequential"):  # the warnings of a worker could not be hidden
-            with suppress(Exception):  # whatever the user's classifier raises
-                fit(array[few], None if frame is None else _rows_of(frame, few), labels[few])
-                return
+            if array is not None:
+                with suppress(Exception):  # whatever the user's classifier raises
+                    fit(array[few], None if frame is None else rows_of(frame, few), labels[few])
+                    return
             for other in others:
                 with suppress(Exception):
                     fit(array, frame, other)

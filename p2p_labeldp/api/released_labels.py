@@ -50,6 +50,7 @@ from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, l
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.results import epsilon_scale, mechanism_guarantees
 from p2p_labeldp.results.rounding import digits_up, places_up
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.unknown_arguments import explains_fields
 
@@ -68,6 +69,7 @@ class EpsilonLimit(UnusedEpsilon):
     """The same value if the user has given it. A flip that exceeds it is refused."""
 
 
+@fills_added_fields
 @explains_fields
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class ReleasedLabels:
@@ -87,6 +89,7 @@ class ReleasedLabels:
         accountant: The accountant that recorded this release, and possibly others.
         sums_delta: Delta of masked feature sums, a tenth of 1/n; 0 for other mechanisms.
         rule: The ``Rule`` for which the flips were planned; None for other mechanisms than resampling.
+        _counts: The noisy counts of ``masked_counts``, from which ``y`` was drawn, shape (clusters, classes).
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -109,6 +112,7 @@ class ReleasedLabels:
     accountant: Accountant
     sums_delta: float = 0.0
     rule: Rule | None = None
+    _counts: Ids | None = None
 
     @property
     def delta(self) -> float:
@@ -316,6 +320,7 @@ def release_labels(
     account = Accountant() if accountant is None else accountant
     sizes = np.bincount(cluster).tolist()
     delta = 0.0
+    counts = None
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
         if flip is None:
@@ -349,7 +354,8 @@ def release_labels(
             )
         array_warnings.warn(map(for_python, early_warnings.about_weak_epsilon(epsilon)))
         account.record(release, peers=peers, seeded=seed is not None)
-        released = central_release.play(chosen, labels, cluster, seed=seed, features=features).labels
+        output = central_release.play(chosen, labels, cluster, seed=seed, features=features)
+        released, counts = output.labels, output.counts
         flips = [getattr(chosen, "flip_probability", np.nan)] * len(sizes)
         delta = views[0].delta
     return ReleasedLabels(
@@ -362,6 +368,7 @@ def release_labels(
         accountant=account,
         sums_delta=delta,
         rule=rule,
+        _counts=counts,
     )
 
 

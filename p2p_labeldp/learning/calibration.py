@@ -58,6 +58,13 @@ class Calibration:
         case, threshold = case_and_threshold(cls(intercept=intercept, slope=slope).probabilities(scores))
         return cls(intercept=intercept, slope=slope, case=case, threshold=threshold)
 
+    @classmethod
+    def for_any_size(cls, scores: Floats, sums: LabelSums) -> Calibration:
+        """Like ``of``, but fits again with a stronger prior if the table is so large that it needs one."""
+        calibration = cls.of(scores, sums)
+        weight = sums.prior_weight(calibration.slope * scores)
+        return cls.of(scores, sums, prior_weight=weight) if weight > 1 else calibration
+
     def naming_the_event(self, classes: Sequence[str]) -> Calibration:
         """Returns the calibration to describe to people: "yes" is the case in place of "no", if neither is rare.
 

@@ -28,6 +28,7 @@ _REMEDIES = {
     " real peers in one round",
     ("release_labels", "peers"): f"{_EVERY_ROW}; peers= takes their ids",
     ("LabelDPClassifier", "peers"): _EVERY_ROW,
+    ("LabelDPClassifier.fit", "sample_weight"): "weights are not supported, because they can reveal the labels",
     ("release_labels", "model"): "it trains no model; fit yours to X and y of the result, or use LabelDPClassifier",
     ("compare", "flip"): "all mechanisms are compared at the same target, so give epsilon=",
     ("plan", "flip"): "it finds the flip probability for epsilon=; `account` takes one, and finds its epsilon",

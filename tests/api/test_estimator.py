@@ -13,8 +13,6 @@ from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
 from sklearn.ensemble import StackingClassifier
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GridSearchCV, KFold, cross_val_score
-from sklearn.naive_bayes import GaussianNB
-from sklearn.neighbors import KNeighborsClassifier
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import MinMaxScaler, StandardScaler
 from sklearn.svm import LinearSVC
@@ -35,8 +33,9 @@ def rows(n=120, seed=0):
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")  # the checks use seeds and sorted rows
-def test_scikit_learn_accepts_it():
-    check_estimator(LabelDPClassifier(), on_skip=None)
+@pytest.mark.parametrize("inner", [None, LinearSVC(random_state=0)], ids=repr)
+def test_scikit_learn_accepts_it(inner):
+    check_estimator(LabelDPClassifier(inner), on_skip=None)
 
 
 def test_predictions_have_the_type_of_the_labels():
@@ -206,18 +205,6 @@ def test_a_simulation_reads_new_frames_as_it_read_the_first():
     assert (run.predict(frame) == run.predict(encoded)).all()
     with pytest.raises(ConfigurationError, match=r"^X: sex 'other' was not in the training table"):
         run.predict(frame.assign(sex="other"))
-
-
-@pytest.mark.medium
-@pytest.mark.parametrize("method", ["decision_function", "predict_proba", "predict_log_proba"])
-@pytest.mark.parametrize("inner", [LinearSVC(), GaussianNB(), KNeighborsClassifier(), LogisticRegression()], ids=repr)
-def test_the_classifier_has_the_scores_of_its_inner_classifier(inner, method):
-    features, labels = rows()
-    model = LabelDPClassifier(inner)
-    assert hasattr(model, method) == hasattr(inner, method)
-    assert hasattr(model.fit(features, labels), method) == hasattr(inner, method)
-    if hasattr(inner, method):
-        assert (getattr(model, method)(features) == getattr(model.estimator_, method)(features)).all()
 
 
 @pytest.mark.slow

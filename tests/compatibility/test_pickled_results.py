@@ -149,4 +149,4 @@ def test_an_accountant_keeps_what_was_spent_and_its_budget():
 def test_a_classifier_and_its_clone_keep_their_parameters():
     model = unpickled("0.15.0", "classifier-unfitted")
     for same in [model, clone(model)]:
-        assert (same.flip_probability, same.cluster_size, same.adversary) == (0.2, 30, "malicious")
+        assert (same.flip_probability, same.cluster_size, same.adversary, same.keep) == (0.2, 30, "malicious", None)
