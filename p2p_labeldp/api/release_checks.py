@@ -7,7 +7,7 @@ the ``groups``, and a program can have copied rows. The checks read the true lab
 from __future__ import annotations
 
 import reprlib
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import Any
@@ -128,10 +128,10 @@ def _about_rare_classes(classes: npt.NDArray[Any] | None, labels: Ids) -> list[F
 def _about_copies(columns: PublicColumns, index: Floats | None, labels: Ids) -> list[Finding]:
     """Finds rows that were drawn several times. Among a few categories, only a frame's index tells them from chance."""
     hashes = columns.hashes()
-    copies = _count_copies(columns.whole(columns.names), hashes, labels)
+    copies = _count_copies(lambda: columns.whole(columns.names), hashes, labels)
     if not copies and index is not None:
         with_index = row_hashes([hashes.astype(np.float64), index])
-        copies = _count_copies(chain(columns.whole(columns.names), [index]), with_index, labels)
+        copies = _count_copies(lambda: chain(columns.whole(columns.names), [index]), with_index, labels)
     if not copies:
         return []
     text = (
@@ -142,21 +142,32 @@ def _about_copies(columns: PublicColumns, index: Floats | None, labels: Ids) -> 
     return [_question(text, "X")]
 
 
-def _count_copies(columns: Iterable[Floats], hashes: npt.NDArray[np.uint64], labels: Ids) -> int:
+def _count_copies(columns: Callable[[], Iterable[Floats]], hashes: npt.NDArray[np.uint64], labels: Ids) -> int:
     """Counts the rows that repeat an earlier one and its label. Returns 0 if they are few, or look like strangers.
 
-    Related answers make strangers equal more often than ``equal_rows`` expects. But their labels often differ.
+    Related answers make strangers equal more often than ``equal_rows`` expects. But strangers often have different
+    labels, and they agree in usual values, such as an income of 0. Resampling copies the unusual rows just as often.
     """
-    if equal_rows.count_unexplained(columns, hashes) < _LEAST_COPIES:
+    if equal_rows.count_unexplained(columns(), hashes) < _LEAST_COPIES:
         return 0
     _, first, place = np.unique(hashes, return_index=True, return_inverse=True)
     is_repeat = first[place] != np.arange(len(labels))
-    earlier, own = labels[first[place]][is_repeat], labels[is_repeat]
-    sizes = np.bincount(labels)
-    if np.count_nonzero(earlier != own) > _OTHER_LABELS * np.sum(1 - sizes[earlier] / len(labels)):
+    earlier = labels[first][place]
+    is_copy = is_repeat & (earlier == labels)
+    among_strangers = np.sum(1 - np.bincount(labels)[earlier[is_repeat]] / len(labels))
+    if np.count_nonzero(is_repeat & ~is_copy) > _OTHER_LABELS * among_strangers:
         return 0
-    copies = np.bincount(own[earlier == own], minlength=len(sizes))
-    return int(copies.sum()) if (copies >= np.maximum(_LEAST_COPIES, _COPIED_SHARE * sizes)).any() else 0
+    usualness = np.zeros(len(first))
+    for column in columns():
+        _, value, counts = np.unique(column[first], return_inverse=True, return_counts=True)
+        usualness += np.log(counts)[value]
+    copies = np.bincount(place[is_copy], minlength=len(first))
+    for label in np.flatnonzero(np.bincount(labels[is_copy]) >= _LEAST_COPIES):
+        own = np.flatnonzero(labels[first] == label)
+        unusual = own[np.argsort(usualness[own], kind="stable")[: -(-len(own) // 2)]]
+        if copies[unusual].sum() >= max(_LEAST_COPIES / 2, _COPIED_SHARE * len(unusual)):
+            return int(copies.sum())
+    return 0
 
 
 def _index_of(X: Any) -> Floats | None:
