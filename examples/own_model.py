@@ -31,7 +31,7 @@ def new_encoder() -> ColumnTransformer:
     return make_column_transformer(
         (SimpleImputer(strategy="median"), make_column_selector(dtype_include="number")),
         remainder=make_pipeline(as_texts, OneHotEncoder(handle_unknown="ignore", sparse_output=False)),
-    ).set_output(transform="pandas")  # so that warnings name your columns
+    ).set_output(transform="pandas")  # so that messages and `keep` have the names of your columns
 
 
 def train(table: pd.DataFrame, labels: pd.Series) -> Pipeline:

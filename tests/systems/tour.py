@@ -167,7 +167,7 @@ def test_a_table_of_ones_own(run):
     assert "cannot be kept" not in run("run table.csv --label y --epsilon 1 --engine population --out saved")
     assert [file.name for file in Path("state/p2p-labeldp").iterdir()] == ["row-order.secret"]
     run("predict saved table.csv")
-    assert len(p2p_labeldp.release_labels([[i] for i in range(40)], [i % 2 for i in range(40)], epsilon=1.0).y) == 40
+    assert len(p2p_labeldp.release_labels([[i / 3] for i in range(40)], [i % 2 for i in range(40)], seed=0).y) == 40
 
 
 def test_doctor_says_what_it_does_not_know(run):
