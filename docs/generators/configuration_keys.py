@@ -92,7 +92,7 @@ applies, and a warning says so. These are the directions:
 - **Hidden columns add up.** A column stays hidden if any route leaves it out, or names it as a label that another one
   replaces. `--keep` brings it back. In Python, name it in `data.keep`; if the file leaves it out, also set
   `data.leave_out` to `[]`, which returns no other column. An array has no names, so you must remove such a column
-  yourself: `data.leave_out` is refused there, and `data.label` gets a warning.
+  yourself: a private run refuses `data.leave_out` and `data.label` there.
 - **A repeat hides what its saved run had and did not publish**, even with a seed, and even if the program had left it
   out. A learner may not know its peers' other columns. So if your table has all public columns of a real round, the
   repeat leaves out all others. Otherwise, a column that the saved run never had is used.

@@ -105,22 +105,32 @@ class DataArguments:
             source = sources.read(self.file, prefers_bundled=self.is_default)
         else:
             source = _ROWS._replace(header=tuple(map(str, getattr(self.X, "columns", ()))))
-            changes = self._with_label_replaced(changes, source.header)
+            is_private = ENTRY_POINTS[function].releases and seed is None
+            changes = self._with_label_replaced(changes, source.header, is_private=is_private)
         if source.has_table(changes):
             changes = [*changes, ConfigChange.of("data.classes", _names(classes), "classes")]
         elif self.X is None:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
         return resolve(source, changes, ENTRY_POINTS[function].on(engine), seed=seed)
 
-    def _with_label_replaced(self, changes: list[ConfigChange], header: Sequence[str]) -> list[ConfigChange]:
+    def _with_label_replaced(
+        self, changes: list[ConfigChange], header: Sequence[str], *, is_private: bool
+    ) -> list[ConfigChange]:
         """The caller's own labels replace a label in ``settings``. The resolver still sees it, and hides its column."""
         labels = [change.value for change in changes if change.key == LABEL and not change.is_varied]
         if not labels:
             return changes
         names = [name for name in as_list(labels[-1]) if isinstance(name, str)]
+        if names and not header and is_private:
+            raise ConfigurationError(
+                f"{LABEL}={names[0]!r} given, but an array has no names of columns; remove that column if X has it,"
+                " because it would be published, and leave this setting out",
+                field="settings",
+            )
         if names and not header:
-            problem = f"{LABEL} has no effect, because an array has no names of columns"
-            warn_caller([f"{problem}; if X has the column {names[0]!r}, remove it, or it is published"], UserWarning)
+            warn_caller(
+                [f"{LABEL} has no effect on {names[0]!r}, because an array has no names of columns"], UserWarning
+            )
         elif not any(map(Rows.of_header(header).find, names)):
             self._warn_of_other_data([LABEL])
         return [*changes, ConfigChange(LABEL, None)]

@@ -7,14 +7,15 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import TableReading
 
 _UNCLEAR_ARRAY = (
-    "the array is read as encoded features, like noisy.features, but its values do not show whether it has the columns"
-    " of the training table instead; if it has, give a data frame, or use as_classifier()"
+    "the values of this array do not show whether it has the columns of the training table or encoded features, like"
+    " noisy.features; for the first, give a data frame or use as_classifier(), and for the second, use the result's"
+    " attribute model"
 )
 
 
@@ -41,8 +42,8 @@ def _read(X: Any, reading: TableReading) -> npt.NDArray[np.float64]:
     if array is not None:
         is_encoded = new_rows.columns_of_array(array, reading) is None or new_rows.is_encoded(array, reading)
         if is_encoded is None:
-            warn_caller([_UNCLEAR_ARRAY], UserWarning)
-        if is_encoded is not False:
+            raise ConfigurationError(_UNCLEAR_ARRAY, field="X")
+        if is_encoded:
             return array
     converted = new_rows.converted(X, reading, decimal=".")
     for finding in converted.findings:

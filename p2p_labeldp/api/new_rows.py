@@ -36,7 +36,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 
 NEW_GAPS = "new gaps"
 """Kind of the finding that a column has gaps, although the model has learned from none."""
-MISSING_VALUES = (NEW_GAPS, "empty column", "lost category", "recoded column", unnamed_values.KIND)
+MISSING_VALUES = (NEW_GAPS, "empty column", "recoded column", unnamed_values.KIND)
 UNUSUAL_VALUES = ("outside", "fractions")
 _MANY_ROWS = 20  # fewer rows can all lack a value by chance
 
@@ -50,22 +50,22 @@ def converted(X: Any, reading: TableReading, *, decimal: str | None = None, othe
     if is_read_by_name(X, reading):
         if (features := _encoded_columns(X, reading)) is not None:
             return _unchanged(features)
-        rows = _rows_of(_tidy_names(X, reading), list(columns_of(X)), index_of(X))
+        names, columns, index = _tidy_names(X, reading), list(columns_of(X)), index_of(X)
     else:
         array = _used_columns(array_of(X), reading)
         if _needs_no_conversion(array, reading):
             return _unchanged(array.astype(np.float64))
         columns = list(map(_with_truth_values, array.T.tolist(), reading.columns))
-        rows = _rows_of([column.name for column in reading.columns], columns, index_of(X) or range(len(array)))
+        names, index = [column.name for column in reading.columns], index_of(X) or range(len(array))
+    rows = _rows_of(names, columns, index)
     with renaming_field({FIELD: "X"}):
         new_rows = reading.apply(rows, decimal=decimal, others=others)
-    lost = list(_lost_categories(rows, reading))
+    _refuse_lost_categories(rows, columns, reading)
     if new_rows.problems:
-        remedy = lost[0].text if lost else "correct or remove these rows"
-        raise ConfigurationError(f"{new_rows.problems[0]}; {remedy}", field="X")
+        raise ConfigurationError(f"{new_rows.problems[0]}; correct or remove these rows", field="X")
     gaps = _unexpected_gaps(rows, reading, new_rows.findings)
     recoded = _recoded_columns(rows, reading, new_rows.findings)
-    return replace(new_rows, findings=(*new_rows.findings, *lost, *gaps, *recoded))
+    return replace(new_rows, findings=(*new_rows.findings, *gaps, *recoded))
 
 
 def warn_of(new_rows: NewRows, kinds: Collection[str]) -> None:
@@ -171,19 +171,20 @@ def _cells_of(values: list[Any]) -> Cells:
     return Cells(cells.texts, cells.codes, np.array([text not in strings for text in cells.texts], dtype=np.bool_))
 
 
-def _lost_categories(rows: Rows, reading: TableReading) -> Iterator[Finding]:
-    """Finds the columns in which pandas seems to have read a category, such as "None", as a missing value."""
+def _refuse_lost_categories(rows: Rows, columns: list[list[Any]], reading: TableReading) -> None:
+    """Refuses a column in which pandas seems to have read a category, such as "None", as a missing value."""
     for column in reading.columns:
         if not isinstance(column, CategoryColumn):
             continue
-        texts = rows.column(rows.find(column.name) or "").texts
-        lost = sorted(MISSING_FOR_PANDAS.intersection(column.categories).difference(texts))
-        if lost and "" in texts:
-            text = (
+        name = rows.find(column.name) or ""
+        lost = sorted(MISSING_FOR_PANDAS.intersection(column.categories).difference(rows.column(name).texts))
+        values = columns[rows.names.index(name)] if lost else ()
+        if any(not isinstance(value, str) and not cell_text(value) for value in values):
+            raise ConfigurationError(
                 f"{column.name!r} has missing values, but not its category {lost[0]!r}, which pandas reads as missing;"
-                " read the file with keep_default_na=False"
+                " read the file with keep_default_na=False, or write '' for the values that are really missing",
+                field="X",
             )
-            yield Finding(text=text, column=column.name, kind="lost category")
 
 
 def _unexpected_gaps(rows: Rows, reading: TableReading, findings: Sequence[Finding]) -> Iterator[Finding]:
@@ -212,14 +213,21 @@ def _unexpected_gaps(rows: Rows, reading: TableReading, findings: Sequence[Findi
 
 
 def _recoded_columns(rows: Rows, reading: TableReading, findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Finds the columns in which most categories are unknown. A model of private updates expects only a few of them."""
+    """Finds the columns in which most categories are unknown. A model of private updates expects only a few of them.
+
+    Raises:
+        ConfigurationError: A column has several values, and none is known, so they must be written in another way.
+    """
     with_others = {finding.column: finding for finding in findings if finding.kind == "other category"}
     for column in reading.columns:
         if isinstance(column, CategoryColumn) and column.name in with_others and len(rows) >= _MANY_ROWS:
             cells = rows.column(rows.find(column.name) or "")
-            is_unknown = (column.places(cells) < 0) & ~missing_texts(cells)
+            is_given = ~missing_texts(cells)
+            is_unknown = (column.places(cells) < 0) & is_given
+            text = f"{with_others[column.name].text}; write them as {reprlib.repr(list(column.categories))}"
+            if is_unknown.sum() == is_given.sum() > 1:
+                raise ConfigurationError(f"{text}, or as missing values if they are other categories", field="X")
             if is_unknown[cells.codes].mean() > 0.5:
-                text = f"{with_others[column.name].text}; write them as {reprlib.repr(list(column.categories))}"
                 yield Finding(text=text, column=column.name, kind="recoded column")
 
 

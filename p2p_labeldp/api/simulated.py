@@ -117,7 +117,7 @@ class Simulated(Tabular, ResultWithModel):
         Args:
             X: Rows like those of the training. The columns of a frame are found by their names, and those of an array
                 by their order. An array can also have encoded features, like ``noisy.features``. If its values do not
-                show which of the two it has, it is read as encoded features, with a warning.
+                show which of the two it has, it is refused.
 
         Raises:
             ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.

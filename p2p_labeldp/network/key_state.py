@@ -50,6 +50,11 @@ def has_state(key: Path, state: str | Path | None = None) -> bool:
     return os.path.exists(f"{_resolve_key_path(key)}{STATE_SUFFIX}" if state is None else state)
 
 
+def was_used(key: Path) -> bool:
+    """Returns whether a state file or the marker of one stands beside the key. Both are found by the key's name."""
+    return has_state(key) or os.path.exists(f"{_resolve_key_path(key)}{USED_SUFFIX}")
+
+
 def open_beside(
     key: Path,
     *,

@@ -169,10 +169,10 @@ async def _request_columns(
 
 def _convert_or_refuse(given: GivenRow, columns: Columns) -> tuple[float, ...]:
     converted = own_row.converted(given.row, columns)
-    if converted.mistakes:
-        sentences = [mistake.sentence(with_value=True) for mistake in converted.mistakes[:_MAX_LISTED_MISTAKES]]
-        if len(converted.mistakes) > _MAX_LISTED_MISTAKES:
-            sentences.append(f"{len(converted.mistakes) - _MAX_LISTED_MISTAKES} more do not fit")
+    if mistakes := (*converted.mistakes, *converted.guesses):  # a wrong guess would be off by a factor of 1,000
+        sentences = [mistake.sentence(with_value=True) for mistake in mistakes[:_MAX_LISTED_MISTAKES]]
+        if len(mistakes) > _MAX_LISTED_MISTAKES:
+            sentences.append(f"{len(mistakes) - _MAX_LISTED_MISTAKES} more do not fit")
         sentences.append("The peer has not joined, and has released nothing")
         raise ConfigurationError(joined(". ", sentences), field="features")
     _warn_of_doubts(given, converted, with_values=True)
@@ -189,6 +189,8 @@ async def _convert_with_fixed_delay(given: GivenRow, columns: Columns) -> tuple[
     converted = own_row.converted(given.row, columns)
     for mistake in converted.mistakes:
         given.warn(mistake.sentence(with_value=False) + _CONTINUES_NOTE)
+    for guess in converted.guesses:
+        given.warn(guess.sentence(with_value=False) + ". The peer uses the likelier meaning" + _PRIVACY_CAUTION)
     _warn_of_doubts(given, converted, with_values=False)
     if columns or given.row.names:  # otherwise nothing was examined
         await asyncio.sleep(seconds - (loop.time() - began) % seconds)
@@ -204,9 +206,6 @@ def _warn_of_doubts(given: GivenRow, converted: Converted, *, with_values: bool)
         if len(converted.doubts) > _MAX_LISTED_MISTAKES:
             sentences.append(f"{len(converted.doubts) - _MAX_LISTED_MISTAKES} more are unlikely")
         given.warn(joined("; ", sentences) + ". The peer uses its numbers as they are" + caution)
-    for guess in converted.guesses:
-        advice = ". Next time, write it without a separator of thousands, or with a fourth decimal"
-        given.warn(guess.sentence(with_value=with_values) + advice + caution)
 
 
 def _features_as_joined(given: GivenRow, past: Described) -> tuple[float, ...]:

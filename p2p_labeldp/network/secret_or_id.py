@@ -4,8 +4,8 @@ Both are 64 hexadecimal digits, so the text alone does not say which it is. Eith
 knows a peer's secret can calculate its flip, and ids are sent to other parties and published in manifests.
 
 An id derives from its secret, so the pair proves which is which. The checks look for the other half among the other
-arguments, and in the small files nearby, because ``keygen NAME.key > NAME.id`` writes both into one folder. What is
-proved to be a mistake is refused. What only has a suspicious name gets a warning.
+arguments, and in the small files nearby, because ``keygen NAME.key > NAME.id`` writes both into one folder. A file
+whose name says the opposite of its use is refused too, because its owner can rename it.
 """
 
 import binascii
@@ -19,6 +19,7 @@ from pathlib import Path
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
+from p2p_labeldp.network import key_state
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.user_io.wording import as_typed
 
@@ -40,7 +41,11 @@ def derive_id(secret: bytes) -> bytes:
 
 
 def check_secret(secret: bytes, file: Path, *, field: str) -> None:
-    """Refuses a key file that holds the id of another key file, and warns of one that is named like an id."""
+    """Refuses a key file that holds the id of another key file, or that is named like an id.
+
+    A key that was used only gets a warning. Under a new name it would lose its state file, and with it its
+    unfinished round and the record of its released labels.
+    """
     for other, content in _find_nearby_key_files(file):
         if derive_id(content) == secret:
             problem = (
@@ -49,7 +54,10 @@ def check_secret(secret: bytes, file: Path, *, field: str) -> None:
             raise ConfigurationError(problem, field=field)
     if _NAME_OF_AN_ID.search(file.name):
         problem = f"{str(file)!r} is used as a secret key, but is named like an id; {_ID_IS_PUBLIC}"
-        warn_caller([f"{problem}; give the file that keygen created, or end its name with .key"], PrivacyWarning)
+        if not key_state.was_used(file):
+            remedy = "give the file that keygen created, or if this is that file, end its name with .key"
+            raise ConfigurationError(f"{problem}; {remedy}", field=field)
+        warn_caller([f"{problem}; unless keygen created this file, use it for no further round"], PrivacyWarning)
 
 
 def check_id(given: bytes, *, field: str, beside: Path | None = None) -> None:
@@ -64,7 +72,8 @@ def check_id(given: bytes, *, field: str, beside: Path | None = None) -> None:
         raise ConfigurationError(f"the secret {where} is given, but an id is needed; {_GIVE_THE_ID}", field=field)
     if keys:
         problem = f"the id is the content of {str(keys[0])!r}, which is named like a secret key"
-        warn_caller([f"{problem}; if it is one, {_GIVE_THE_ID}"], PrivacyWarning)
+        remedy = f"if it is one, {_GIVE_THE_ID}; otherwise end the file's name with .id"
+        raise ConfigurationError(f"{problem}; {remedy}", field=field)
 
 
 def check_secret_is_not_an_id(secret: bytes, ids: Iterable[bytes | None]) -> None:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Mapping, Sized
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
-from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import user_paths
 from p2p_labeldp.user_io.unknown_arguments import KeysOfCall, check_call
 
@@ -127,14 +127,10 @@ def _convert_to_list(value: Any, *, name: str, item: str, optional: bool) -> Any
 
 
 def classes_in(text: str, *, field: str) -> list[str]:
-    """Returns the letters of a text as classes. Refuses a text that lists names, such as ``"0,1"``."""
-    remedy = f"a list is needed, such as {_LISTS['Any']}"
-    if _SEPARATOR.search(text) or len(set(text)) < len(text):
-        raise ConfigurationError(f"{reprlib.repr(text)} given; {remedy}", field=field)
-    if len(text) > 2 and not (text.isdigit() or (text.isalpha() and text.isupper())):
-        warn_caller(
-            [f"{field}: {text!r} is read as {len(text)} classes, one for each letter; otherwise {remedy}"], UserWarning
-        )
+    """Returns the letters of a text such as ``"ABC"`` as classes. Refuses a word, and names as in ``"0,1"``."""
+    is_word = len(text) > 2 and not (text.isdigit() or (text.isalpha() and text.isupper()))
+    if is_word or _SEPARATOR.search(text) or len(set(text)) < len(text):
+        raise ConfigurationError(f"{reprlib.repr(text)} given; a list is needed, such as {_LISTS['Any']}", field=field)
     return list(text)
 
 

@@ -55,10 +55,7 @@ def resolved(path: str | os.PathLike[str], *, field: str) -> str:
         if parts[0] != "~" and (len(parts) == 1 or os.path.lexists(parts[0])):
             return here  # an ordinary name, such as ~draft.csv
         problem = f"{text!r} given, but {parts[0]} is not a home directory on this computer"
-        if parts[0] == "~":
-            raise ConfigurationError(f"{problem}; give the full path", field=field)
-        _warn(f"{field}: {problem}, so {here!r} is used; from another directory it would not be found")
-        return here
+        raise ConfigurationError(f"{problem}; give the full path", field=field)
     at_home = os.path.expanduser(text)
     if not os.path.lexists(here) or os.path.realpath(here) == os.path.realpath(at_home):
         return at_home

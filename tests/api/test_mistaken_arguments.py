@@ -130,9 +130,10 @@ def test_a_text_can_name_classes_of_one_letter(text, labels):
     assert Choices(classes=text, leave_out="x").classes == text
 
 
-def test_a_word_as_classes_gets_a_warning():
-    with pytest.warns(UserWarning, match="classes: 'yes' is read as 3 classes"):
-        assert len(package.release_labels(X, np.where(Y, "y", "s"), classes="yes").classes) == 3
+@pytest.mark.filterwarnings("ignore")
+def test_a_word_is_refused_as_classes():
+    with pytest.raises(ConfigurationError, match=r"^classes: 'yes' given; a list is needed"):
+        package.release_labels(X, np.where(Y, "y", "s"), classes="yes")
 
 
 def test_one_value_is_taken_for_a_list_of_numbers_or_texts():
@@ -141,10 +142,8 @@ def test_one_value_is_taken_for_a_list_of_numbers_or_texts():
     assert package.load("iris", "data.peers=30").data.peers == 30
     with pytest.raises(ConfigurationError, match=r"^sizes: '8,16' given; a list is needed"):
         package.measure(sizes="8,16")
-    with pytest.raises(ConfigurationError, match=r"^read: 'id' given; a list is needed"):
-        Choices(read="id")
-    with pytest.warns(UserWarning, match="^leave_out: 'xy' is read as one column for each letter"):
-        assert Choices(leave_out="xy").leave_out == "xy"
+    as_lists = Choices(leave_out=("xy",), keep=("zip",), read=("id:number",))
+    assert Choices(leave_out="xy", keep="zip", read="id:number") == as_lists
 
 
 async def test_one_contact_is_read_as_one_address(tmp_path):

@@ -51,15 +51,18 @@ def test_an_array_gets_the_scores_of_its_frame_and_encoded_rows_still_work(colum
 
 
 @pytest.mark.medium
-def test_an_array_that_can_be_read_in_both_ways_gets_a_warning():
+@pytest.mark.filterwarnings("ignore")
+def test_an_array_that_can_be_read_in_both_ways_is_refused_and_both_ways_out_work():
     done = simulate(X=TABLE[["age", "smoker"]], y=Y, seed=0)
-    with pytest.warns(UserWarning, match="read as encoded features"):
-        assert done.predict_proba([[50.0, 1.0]]) == pytest.approx(done.model.predict_proba(np.array([[50.0, 1.0]])))
+    with pytest.raises(ConfigurationError, match=r"^X: .* do not show whether .*as_classifier\(\).* attribute model"):
+        done.predict_proba([[50.0, 1.0]])
+    as_table = done.as_classifier().predict_proba([[50.0, 1.0]])
+    assert as_table == pytest.approx(done.model.predict_proba(np.array([[50.0, 0.0]])))
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore:the model does not use", "ignore:.*read as encoded features")
-@pytest.mark.parametrize("columns", ["age marker id", "id age marker", "age smoker"])
+@pytest.mark.filterwarnings("ignore:the model does not use")
+@pytest.mark.parametrize("columns", ["id age marker", "age smoker"])
 def test_the_mean_of_encoded_rows_is_still_read_as_encoded(columns):
     done = simulate(X=TABLE[columns.split()], y=Y, seed=0)
     mean = done.noisy.features.mean(axis=0, keepdims=True)
@@ -71,10 +74,17 @@ def test_private_updates_read_an_array_like_their_frame():
     assert np.array_equal(model_of("federate").predict_proba(X.to_numpy()), model_of("federate").predict_proba(X))
 
 
-def test_private_updates_warn_of_a_recoded_column_but_not_of_a_rare_category():
+def test_private_updates_warn_of_many_unknown_categories_but_not_of_a_rare_one():
     model_of("federate").predict(X.assign(sex=["diverse", *X.sex[1:]]))
     with pytest.warns(UserWarning, match=r"'sex' has none of the known .*write them as \['female', 'male'\]"):
+        model_of("federate").predict(X.assign(sex=["diverse"] * 150 + [*X.sex[150:]]))
+
+
+@pytest.mark.filterwarnings("ignore")
+def test_private_updates_refuse_a_recoded_column():
+    with pytest.raises(ConfigurationError, match=r"^X: 'sex' has none of the known .*write them as \['female', 'male'"):
         model_of("federate").predict(X.assign(sex=(X.sex == "male").astype(int)))
+    assert len(model_of("federate").predict(X.assign(sex=None))) == len(X)
 
 
 @pytest.mark.medium

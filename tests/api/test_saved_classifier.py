@@ -100,10 +100,13 @@ def test_decimal_commas_are_understood(decimal):
 
 
 @pytest.mark.slow
-def test_a_category_that_pandas_drops_gets_a_warning_whose_remedy_works():
+@pytest.mark.filterwarnings("ignore")
+def test_a_category_that_pandas_drops_is_refused_and_both_remedies_work():
     save_run("well,ill", wards=("east", "None", None))
-    with pytest.warns(UserWarning, match="keep_default_na=False"):
-        load_model("run").predict(pd.read_csv("table.csv"))
+    frame = pd.read_csv("table.csv")
+    with pytest.raises(ConfigurationError, match="keep_default_na=False, or write ''"):
+        load_model("run").predict(frame)
+    assert len(load_model("run").predict(frame.fillna({"ward": ""}))) == len(frame)
     check_like_the_command("run", pd.read_csv("table.csv", keep_default_na=False))
 
 
@@ -122,7 +125,7 @@ def test_the_names_are_those_of_pandas_and_a_kept_category_is_missed():
     assert model.feature_names_in_.tolist() == frame.columns[1:-1].tolist()
     check_like_the_command("run", frame[model.feature_names_in_])
     assert model.predict_proba(frame.iloc[:, :-1].to_numpy()) == pytest.approx(model.predict_proba(frame))
-    with pytest.warns(UserWarning, match="its category 'NA'.*keep_default_na=False"):
+    with pytest.raises(ConfigurationError, match=r"its category 'NA'.*keep_default_na=False"):
         model.predict(pd.read_csv("table.csv"))
 
 

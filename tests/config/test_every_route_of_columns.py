@@ -192,8 +192,8 @@ def check_python_call(form, draw):
     settings = draw.choice([{"data": values}, {f"data.{name}": value for name, value in values.items()}])
     arguments = PYTHON_DATA[form](pd.read_csv("all.csv"), label) | {"settings": settings, "seed": seed, "clusters": 2}
     call = (form, label, settings, seed)
-    if form == "array" and left_out:
-        with pytest.raises(ConfigurationError, match="an array has no names"):
+    if form == "array" and (left_out or seed is None):
+        with warnings.catch_warnings(action="ignore"), pytest.raises(ConfigurationError, match="an array has no names"):
             simulate(**arguments)
         return
 

@@ -52,7 +52,7 @@ EXCEPTIONS = {
         ("api.release_checks._about_copies", "peers=", "LabelDPClassifier()"),
         ("api.estimator.", "dtype= sparse_output=", "LabelDPClassifier()"),
         ("api.class_values._check_labels", "keep_default_na=", ANYONE),
-        ("api.new_rows._lost_categories", "keep_default_na=", ANYONE),
+        ("api.new_rows._refuse_lost_categories", "keep_default_na=", ANYONE),
         ("api.optional.node_arguments._by_number", "key=", "run_nodes()"),
         ("api.optional.node_search.", "faults= seed=", "search_faults()"),
         ("api.released_labels.ReleasedLabels", "scoring=", ANYONE),

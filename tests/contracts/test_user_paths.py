@@ -58,9 +58,12 @@ def test_only_a_leading_tilde_changes_a_path(home):
         assert Path(resolved(Path(resolved(name, field="")), field="")) == Path(name).absolute()
 
 
-def test_a_tilde_that_names_no_home_directory_is_a_folder_with_a_warning():
-    with pytest.warns(UserWarning, match=r"^key: '~keys/0\.key' given, but ~keys is not a home directory"):
-        assert Path(resolved("~keys/0.key", field="key")) == Path("~keys/0.key").absolute()
+@pytest.mark.filterwarnings("ignore")
+def test_a_tilde_that_names_no_home_directory_is_refused_unless_it_is_a_folder():
+    with pytest.raises(ConfigurationError, match=r"^key: '~keys/0\.key' given, but ~keys is not a home directory"):
+        resolved("~keys/0.key", field="key")
+    Path("~keys").mkdir()
+    assert Path(resolved("~keys/0.key", field="key")) == Path("~keys/0.key").absolute()
 
 
 def commands(group, words=()):

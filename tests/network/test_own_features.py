@@ -98,15 +98,17 @@ async def test_a_learner_sees_the_same_requests_and_time_for_all_secret_values(i
     assert not any(value in str(told) for value in ("1963", "77 kg", "rare", "1,234"))
 
 
-async def test_a_guessed_separator_is_told_with_its_value_only_if_that_is_public(clock):
+async def test_a_number_with_two_meanings_is_refused_if_it_is_public_and_guessed_if_it_is_secret(clock):
     income = NumberColumn(name="income", median=50_000, range=(0, 120_000))
-    features, [warning] = await settle(named(income="45,000"), Learner(income))
-    assert features == (45_000,)
-    assert "'45,000' is read as 45000" in warning
+    with pytest.raises(ConfigurationError, match=r"'income' is '45,000', but must be a number with one meaning"):
+        await settle(named(income="45,000"), Learner(income))
+    assert await settle(named(income="45000"), Learner(income)) == ((45_000,), [])
     features, [warning] = await settle(named(income="45,000"), Learner(income), secret=True)
     assert features == (45_000,)
-    assert "45" not in warning
+    assert "45,000" not in warning
     assert "Keep this warning to yourself" in warning
+    assert await settle(named(income="17,000"), Learner(income), secret=True) == ((17_000,), [warning])
+    clock.now /= 2
     seconds, clock.now = clock.now, 0.0
     await settle(named(income=7), Learner(income), secret=True)
     assert clock.now == seconds

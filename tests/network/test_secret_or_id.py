@@ -43,8 +43,18 @@ def test_the_id_of_a_key_nearby_is_refused_as_a_key_under_any_name(capsys, line,
 
 
 @pytest.mark.parametrize("name", ["bob.id", "bob_id.txt", "bob.pub"])
-def test_a_key_that_is_only_named_like_an_id_works_with_one_warning(capsys, name):
+@pytest.mark.filterwarnings("ignore")
+def test_a_key_that_is_named_like_an_id_is_refused(name):
     Path(name).write_text("ef" * 32)
+    with pytest.raises(ConfigurationError, match=r"^key: .* named like an id; .*end its name with \.key"):
+        asyncio.run(take_part([1.0], "no", classes=["no", "yes"], learner=f"{OTHER}@127.0.0.1:1", key=name))
+    assert options.keys_of(str(Path(name).rename("bob.key")))[0].hex() == "ef" * 32
+
+
+def test_such_a_key_works_with_one_warning_if_it_has_a_state_file(capsys):
+    name = "bob.id"
+    Path(name).write_text("ef" * 32)
+    Path(f"{name}.state").touch()
     with pytest.warns(PrivacyWarning, match="named like an id"):
         assert options.keys_of(name)[0].hex() == "ef" * 32
     assert main(["enrol", OTHER, "--key", name, "--out", "e"]) == 0
@@ -76,11 +86,14 @@ def test_a_secret_is_refused_as_an_id_and_not_shown(capsys, line):
 
 
 @pytest.mark.parametrize("mode", [0o644, 0o600])
-def test_an_id_from_a_file_that_is_named_like_a_key_works_with_a_warning(mode):
+@pytest.mark.filterwarnings("ignore")
+def test_an_id_from_a_file_that_is_named_like_a_key_is_refused_until_that_is_renamed(mode):
     Path("learner-public.key").write_text(OTHER)
     Path("learner-public.key").chmod(mode)
-    with pytest.warns(PrivacyWarning, match="named like a secret key"):
-        assert options.peer_id(OTHER, field="id").hex() == OTHER
+    with pytest.raises(ConfigurationError, match=r"named like a secret key; .*end the file's name with \.id"):
+        options.peer_id(OTHER, field="id")
+    Path("learner-public.key").rename("learner.id")
+    assert options.peer_id(OTHER, field="id").hex() == OTHER
 
 
 @pytest.mark.parametrize("line", [f"enrol {OTHER} --out e", f"{PEER} --learner {OTHER}@127.0.0.1:1"])

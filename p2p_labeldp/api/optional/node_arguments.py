@@ -26,13 +26,11 @@ def values_of(values: Iterable[Any]) -> list[Any]:
     if isinstance(values, str | Mapping) or not isinstance(values, Iterable) or not (inputs := list(values)):
         raise ConfigurationError(f"{reprlib.repr(values)} given; list one value for each node", field="values")
     if hasattr(values, "columns"):
-        advice = "a table given, which makes one node of each column; use table.to_numpy() for one of each row"
-        warn_caller([f"values: {advice}"], UserWarning)
-    elif _is_graph(values):
-        advice = (
-            "a graph given, of which only the names of the nodes are used; for its edges, pass it as topology=graph"
-        )
-        warn_caller([f"values: {advice}, and list(graph) as values"], UserWarning)
+        problem = "a table given, which would make one node of each column; use table.to_numpy() for one of each row"
+        raise ConfigurationError(problem, field="values")
+    if _is_graph(values):
+        problem = "a graph given, whose edges would be ignored; pass it as topology=graph, and list(graph) as values"
+        raise ConfigurationError(problem, field="values")
     return inputs
 
 

@@ -8,8 +8,8 @@ the virtual network, where all nodes share the program's own objects:
 - Each process has a copy of every random generator that the import created, so all nodes would draw the same numbers.
   ``separate`` gives each node its own.
 
-A list, array or other object that differs is only named in a warning. An earlier run on the virtual network may have
-filled it, and the nodes would then begin with the leftovers of that run.
+A list, array or other object that differs is refused. An earlier run on the virtual network may have filled it, and the
+nodes would then begin with the leftovers of that run.
 """
 
 import gc
@@ -29,6 +29,7 @@ from typing import Any, TypeAlias, cast
 import msgspec
 import numpy as np
 
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.nodes.node import Node
 
 _Generator: TypeAlias = random.Random | np.random.RandomState | np.random.Generator | np.random.BitGenerator
@@ -78,8 +79,8 @@ def settings_of(node: type[Node], *, with_main: bool) -> dict[str, ProgramSettin
     return settings
 
 
-def apply(node: type[Node], settings: dict[str, ProgramSetting]) -> list[str]:
-    """Sets what differs from the program in a freshly imported class. Returns the names of what it has to leave."""
+def apply(node: type[Node], settings: dict[str, ProgramSetting]) -> None:
+    """Sets what differs from the program in a freshly imported class. Raises ``ConfigurationError`` if it cannot."""
     unapplied = []
     places = _places(node)
     for label, setting in settings.items():
@@ -100,7 +101,12 @@ def apply(node: type[Node], settings: dict[str, ProgramSetting]) -> list[str]:
             setattr(owner, name, value)
         else:
             unapplied.append(label)
-    return unapplied
+    if unapplied:
+        raise ConfigurationError(
+            f"other processes would import another value of {' and '.join(sorted(unapplied))} than this program has;"
+            " pass it to the nodes in values, or create it in on_start",
+            field="node",
+        )
 
 
 def _places(node: type[Node]) -> dict[str, tuple[Any, str]]:

@@ -24,7 +24,7 @@ import msgspec
 from p2p_labeldp.api.optional import node_imports
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.engines.link_faults import faults_of
-from p2p_labeldp.errors import ConfigurationError, TransportError, warn_caller
+from p2p_labeldp.errors import ConfigurationError, TransportError
 from p2p_labeldp.events import Ended, Event, Listening, Opened, Outcome
 from p2p_labeldp.optional.nodes.node import NodeGroup, NodeMachine
 from p2p_labeldp.optional.nodes.node_host import NodeHost
@@ -50,7 +50,6 @@ from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS
 
 _MODULE = "api.optional.node_processes"
 _PERIOD_SECONDS = 0.1  # timers are rounded up to a tenth of it
-_LEFT = "left"  # file with the settings that could not be passed on
 _IN_A_NODE = "P2P_LABELDP_NODE"  # variable of the environment, which is set in the zygote and its children
 
 
@@ -121,9 +120,6 @@ def play(run: NodeRun) -> dict[int, Any]:
             simulated_period=_PERIOD_SECONDS,
             network=network,
         )
-        left = Path(directory, _LEFT).read_text(encoding="utf-8").split() if Path(directory, _LEFT).exists() else []
-    problem = "differs from its value in the file, which the processes have used; pass it to the nodes in values"
-    warn_caller((f"{name} {problem}" for name in left), UserWarning)
     if lost := [index for index in range(len(own)) if index not in results and index not in leaving]:
         raise TransportError(f"the process of node {lost[0]} ended without a result; the log says why")
     return dict(sorted(results.items()))
@@ -185,7 +181,7 @@ class _Zygote:
         try:
             multiprocessing.spawn.prepare(self._run.imports)
             self._node = _unpickle_value(self._run.node, "node")
-            self._left = node_imports.apply(self._node, self._run.settings)
+            node_imports.apply(self._node, self._run.settings)
             self._generators = node_imports.generators()
         except Exception as exc:  # the children hand it to the launcher
             self._error = exc
@@ -201,8 +197,6 @@ class _Zygote:
         try:
             if self._error is not None:
                 raise self._error
-            if own.index == 0:
-                Path(self._run.directory, _LEFT).write_text(" ".join(self._left), encoding="utf-8")
             node_imports.separate(self._generators, own.index)
             event_loop.run(self._serve(own, sink, end))
         except Exception as exc:

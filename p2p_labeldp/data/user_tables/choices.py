@@ -13,7 +13,7 @@ from p2p_labeldp.data.user_tables.columns.spellings import folded
 from p2p_labeldp.data.user_tables.findings import Finding, quoted, table_error
 from p2p_labeldp.data.user_tables.printed_names import short_forms, texts_named
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.plain_values import classes_in
 from p2p_labeldp.user_io.remedies import Wording
 from p2p_labeldp.user_io.wording import unescaped, without_invisible
@@ -64,13 +64,8 @@ class Choices:
         if isinstance(classes := cast("object", self.classes), str):
             classes_in(classes, field="classes")
         for name in ("leave_out", "keep", "read"):
-            if isinstance(text := getattr(self, name), str) and text[1:]:  # it is read as a list of its letters
-                remedy = "a list is needed, such as ['a', 'b']"
-                if name == "read":  # no letter is a valid entry
-                    raise ConfigurationError(f"{text[:80]!r} given; {remedy}", field=name)
-                warn_caller(
-                    [f"{name}: {text[:80]!r} is read as one column for each letter; otherwise {remedy}"], UserWarning
-                )
+            if isinstance(text := getattr(self, name), str):  # one entry, and not a list of its letters
+                object.__setattr__(self, name, (text,) if text else ())
 
 
 @dataclass(slots=True, kw_only=True)

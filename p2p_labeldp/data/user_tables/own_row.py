@@ -141,20 +141,6 @@ class Misfit:
         return f"{quote(self.name)} {f'is {self.value}' if with_value else 'does not fit'}, but must be " + self.allowed
 
 
-@dataclass(frozen=True, slots=True)
-class Guess:
-    """A number with two meanings: the column's ``name``, the ``value`` in words, and the ``number`` that was used."""
-
-    name: str
-    value: str
-    number: float
-
-    def sentence(self, *, with_value: bool) -> str:
-        """Says how the value was read."""
-        reading = f"{self.value} is read as {self.number:.15g}" if with_value else "the likelier meaning is used"
-        return f"{quote(self.name)} can have a decimal sign or a separator of thousands; {reading}"
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Converted:
     """The features of a row.
@@ -169,7 +155,7 @@ class Converted:
     features: tuple[float, ...]
     mistakes: tuple[Misfit, ...] = ()
     doubts: tuple[Misfit, ...] = ()
-    guesses: tuple[Guess, ...] = ()
+    guesses: tuple[Misfit, ...] = ()
     notes: tuple[str, ...] = ()
 
 
@@ -288,7 +274,7 @@ def _number(value: Value, column: NumberColumn, habits: Habits, *, is_kept: bool
     return Converted(
         features=features,
         doubts=(Misfit(column.name, _in_words(value), _encodings(column)),) if is_unusual else (),
-        guesses=(Guess(column.name, _in_words(value), features[0]),) if is_guess else (),
+        guesses=(Misfit(column.name, _in_words(value), _ONE_MEANING),) if is_guess else (),
     )
 
 

@@ -35,7 +35,7 @@ class Habits:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DecimalSignChoice:
-    """The decimal ``sign`` with which a number is read; empty if the person must be asked. A guess needs a warning."""
+    """The decimal ``sign`` with which a number is read; empty if the person must be asked. A guess can be wrong."""
 
     sign: str
     is_guess: bool = False

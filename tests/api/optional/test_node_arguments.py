@@ -96,11 +96,22 @@ def test_nodes_keep_the_numbers_that_a_file_gave_them(star):
     assert run_nodes(node, range(4), topology=star) == {0: [3], 1: [3], 2: [3], 3: [0, 1, 2]}
 
 
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize(
+    ("values", "line"),
+    [
+        (nx.path_graph(2), "^values: a graph given, .*pass it as topology=graph"),
+        (pd.DataFrame({"a": [30], "b": [1]}), r"^values: a table given, .*to_numpy\(\)"),
+    ],
+)
+def test_values_whose_elements_are_only_names_are_refused(values, line):
+    with pytest.raises(ConfigurationError, match=line):
+        run_nodes(node_with(), values)
+
+
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        ({"values": nx.path_graph(2)}, "values: a graph given, .*pass it as topology=graph"),
-        ({"values": pd.DataFrame({"a": [30], "b": [1]})}, r"values: a table given, .*to_numpy\(\)"),
         ({"node": node_with(on_started=watch)}, "Own.on_started is not called at the start; .*rename it to on_start"),
         ({"node": node_with(onStart=watch)}, "Own.onStart is not called"),
         ({"node": node_with(start=lambda self: None)}, "Own.start is not called"),

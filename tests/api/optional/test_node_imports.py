@@ -39,6 +39,7 @@ import json, warnings
 from dataclasses import dataclass
 import protocol
 from p2p_labeldp import run_nodes
+from p2p_labeldp.errors import ConfigurationError
 
 @dataclass
 class Settings:
@@ -46,10 +47,14 @@ class Settings:
 
 if __name__ == "__main__":
     node = protocol.Mirror
-    node.rate, node.data, node.sizes, node.rule, protocol.SCALE = 0.5, [7], [2], lambda self: 2, 3
-    with warnings.catch_warnings(record=True) as caught:
-        results = run_nodes(node, [Settings(1), Settings(2)], engine="processes", seconds=1)
-    print(json.dumps([*results.values(), sorted(str(one.message).split()[0] for one in caught)]))
+    node.rate, node.data, protocol.SCALE = 0.5, [7], 3
+    results = run_nodes(node, [Settings(1), Settings(2)], engine="processes", seconds=1)
+    node.sizes, node.rule = [2], lambda self: 2
+    warnings.simplefilter("ignore")
+    try:
+        run_nodes(node, [Settings(1), Settings(2)], engine="processes", seconds=1)
+    except ConfigurationError as error:
+        print(json.dumps([*results.values(), str(error)]))
 """
 
 
@@ -61,7 +66,7 @@ def test_nodes_get_the_settings_and_classes_of_the_script_and_noise_of_their_own
     (tmp_path / "script.py").write_text(SCRIPT)
     done = subprocess.run([sys.executable, tmp_path / "script.py"], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    first, second, warned = json.loads(done.stdout)
+    first, second, refusal = json.loads(done.stdout)
     assert len({*first[0], *second[0]}) == 18
     assert (first[1:], second[1:]) == ([1, 0.5, [7], 3], [2, 0.5, [7], 3])
-    assert warned == ["Mirror.rule", "Mirror.sizes"]
+    assert refusal.startswith("node: other processes would import another value of Mirror.rule and Mirror.sizes than")

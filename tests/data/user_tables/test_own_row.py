@@ -133,9 +133,7 @@ def test_a_number_with_two_meanings_is_read_by_the_hints_and_never_in_silence(ta
         assert [one.name for one in found.mistakes] == ["income"]
     else:
         assert (found.features[1], found.mistakes) == (meant, ())
-        [guess] = found.guesses
-        assert f"is read as {meant}" in guess.sentence(with_value=True)
-        assert not any(map(str.isdecimal, guess.sentence(with_value=False)))
+        assert [one.name for one in found.guesses] == ["income"]
 
 
 @pytest.mark.parametrize(("weight", "income"), [("72,500", "45 000"), ("72.500", "45.000,0"), (72.5, 45_000)])

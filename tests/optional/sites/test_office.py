@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from support.rounds.five_sites import KEYS, SECRETS, new_invitation, signed_application
 
-from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.sites import office
 from p2p_labeldp.optional.sites.messages import CurrentList
 from p2p_labeldp.optional.sites.site_list import SiteList
@@ -22,8 +22,8 @@ def test_an_id_file_without_an_id_is_refused():
         invite_with_relay_id_file("not an id")
 
 
-def test_the_office_is_warned_of_an_id_that_is_the_content_of_a_key_file():
-    with pytest.warns(PrivacyWarning, match="named like a secret key"):
+def test_the_office_refuses_an_id_that_is_the_content_of_a_key_file():
+    with pytest.raises(ConfigurationError, match="named like a secret key"):
         invite_with_relay_id_file(SECRETS["relay"].hex())
 
 
