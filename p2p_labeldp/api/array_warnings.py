@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from p2p_labeldp.data.user_tables import UserTable, second_header
-from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
 from p2p_labeldp.data.user_tables.findings import left_out_warnings, unlabelled_warnings
@@ -18,15 +17,6 @@ from p2p_labeldp.errors import PrivacyWarning, warn_caller
 def warn(sentences: Iterable[str], category: type[Warning] = PrivacyWarning) -> None:
     """Issues a warning for each sentence, at the line that called this package."""
     warn_caller(sentences, category)
-
-
-def about_index(names: Iterable[object]) -> list[str]:
-    """Names the columns that hold the index of a data frame. It is for functions that cannot leave a column out."""
-    return [
-        f"{name!r} is the index of a data frame: features are public, so it shows an earlier order of the rows, and the"
-        " labels if the rows were sorted by them; drop this column"
-        for name in named_as_index([str(name) for name in names])
-    ]
 
 
 def warn_of_table(table: UserTable | None, *, names: bool, prefix: str = "", is_checked: bool = False) -> None:

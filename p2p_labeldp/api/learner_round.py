@@ -34,7 +34,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import default_count, mixed_columns, release_check, training
+from p2p_labeldp.experiment import default_count, early_warnings, mixed_columns, release_check, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
 from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
@@ -287,7 +287,7 @@ class ArraySource:
         return self.kind.plan(resolved, table, has_count=clusters is not None, signed=signed)
 
     def plan_with_warning(self, warning: str) -> Any:
-        array_warnings.warn([warning])
+        array_warnings.warn([warning], UserWarning)
         return self.plan()
 
 
@@ -381,8 +381,8 @@ class LabelOpening(OpeningKind):
         resolved = ready.source.resolved
         array_warnings.warn(map(for_python, protection.noise_warnings(resolved, prepared.config)), UserWarning)
         if ready.is_new:  # the settings of a round that has begun can no longer change
-            due = await asyncio.to_thread(release_check.check, prepared)
-            array_warnings.warn(map(for_python, due))
+            for due in await asyncio.to_thread(release_check.check, prepared):
+                array_warnings.warn([for_python(due)], early_warnings.category_of(due, prepared))
             if prepared.division_note:
                 mixed_columns.log(for_python(prepared.division_note))
             assert ready.table is not None

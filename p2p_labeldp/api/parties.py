@@ -11,11 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
-import numpy as np
-import numpy.typing as npt
-
 from p2p_labeldp.api import array_warnings
-from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.common_settings import LOSS, QUORUM, SETTINGS
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, InUse, refusing_path, reworded
@@ -110,17 +106,6 @@ def naming_arguments() -> Iterator[None]:
 def label_space_of(classes: Sequence[Any]) -> LabelSpace:
     """Returns the classes as texts, in their order."""
     return LabelSpace(classes=tuple(map(str, classes)))
-
-
-def numbers(features: Any, *, dimensions: int) -> npt.NDArray[np.float64]:
-    """Returns one row or a table of features as an array with so many ``dimensions``."""
-    matrix = feature_matrix(features, None)
-    if matrix.ndim != dimensions or not matrix.size:
-        needed = "(d,)" if dimensions == 1 else "(n, d)"
-        raise ConfigurationError(f"shape {matrix.shape} given; {needed} is needed", field="features")
-    if hasattr(features, "columns") or hasattr(features, "keys"):  # a frame, or one of its rows
-        array_warnings.warn(array_warnings.about_index(features.columns if matrix.ndim == 2 else features.keys()))
-    return matrix
 
 
 def place_of(listen: str) -> tuple[str, int]:

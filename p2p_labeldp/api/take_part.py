@@ -16,11 +16,13 @@ from typing import Any, Protocol
 import numpy.typing as npt
 
 from p2p_labeldp.api import array_warnings, round_kinds
-from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, numbers, place_of, running, secret_in
+from p2p_labeldp.api.frames import feature_matrix
+from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.peer_outcome import Course
 from p2p_labeldp.api.peer_outcome import PeerOutcome as PeerOutcome  # the reference documents it here
 from p2p_labeldp.api.peer_start import PeerStart
 from p2p_labeldp.data.labels import NO_LABEL, Example
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.own_row import OwnRow, real_names
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.errors import ConfigurationError, check_number, remembering_caller
@@ -142,7 +144,8 @@ async def take_part(
             peer with a port leaves its round.
         once: Do only what can be done now, and return within seconds. If the outcome is ``waiting``, make the same
             call again by its ``return_by``. It cannot be combined with ``listen``.
-        keep: Columns whose numbers are right although they are far outside those of the learner's table.
+        keep: Columns whose numbers are right although they are far outside those of the learner's table, or that may
+            be public although they hold the index of a data frame.
         leave: Only leave the round for good, and erase its secrets. A spent label stays spent. The outcome's ``cause``
             says whether the learner could be told. Give the ``label_id`` and the ``learner`` of that round.
 
@@ -253,6 +256,9 @@ class LabelParticipant(ParticipantKind):
                 # Every round would refuse it, and this learner may never answer. One visit too many is harmless.
                 refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
                 return Course(ended=refused).outcome(spent=True)
+            if not (peer.is_in_a_round or start.leave or (is_done and repeats_outcome)):  # it is about to join a round
+                row = start.given.row
+                release_questions.refuse(release_questions.of_own_row(row.names, keep=row.keep), field="features")
             for warning in earlier_flips.describe_reuse([peer]):
                 _log.warning("%s", warning)  # the module `warnings` would show it only for the first call
             course = await run(peer)
@@ -278,9 +284,10 @@ def _row_of(features: Any, keep: Sequence[str]) -> OwnRow:
         fields = ()
     is_labelled = hasattr(features, "keys") and getattr(features, "ndim", 1) == 1  # one row, and no whole frame
     if not (names := real_names(features.keys() if is_labelled else fields)):
-        return OwnRow.of(numbers(features, dimensions=1).tolist(), keep=keep)
-    if is_labelled:
-        array_warnings.warn(array_warnings.about_index(features.keys()))
+        numbers = feature_matrix(features, None)
+        if numbers.ndim != 1 or not numbers.size:
+            raise ConfigurationError(f"shape {numbers.shape} given; (d,) is needed", field="features")
+        return OwnRow.of(numbers.tolist(), keep=keep)
     return OwnRow.of(features, names, keep=keep)
 
 

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
+from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import smallest_roster
 from p2p_labeldp.experiment.division import CHANCE_MARGIN
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size, smallest_roster_of
@@ -22,6 +23,7 @@ from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.user_io.remedies import Wording
 
 KNOWN_SEED = "anyone who knows the seed can compute every flip; for private labels, leave it out"
+_OTHER_DATA = "the data differ from the published data set of this name; to compare results, fetch it again"
 
 
 def of_simulation(prepared: PreparedRun) -> list[str]:
@@ -34,13 +36,24 @@ def of_simulation(prepared: PreparedRun) -> list[str]:
 
 def of_real_round(prepared: PreparedRun) -> list[str]:
     """Like ``of_simulation``, for the peers that a deployed learner expects. Its rows may be only a sample of them."""
-    rows = int(prepared.sizes.sum())
-    peers = prepared.config.exchange.quorum or rows
-    sizes = [round(size * peers / rows) for size in prepared.sizes.tolist()]
+    sizes, peers = _expected_sizes(prepared)
     smallest = smallest_roster_of(prepared)
     config = prepared.config
     of_sizes = _about_too_few_peers(config, sizes, peers) or _about_delta(config, smallest, peers=peers)
     return [*_about_epsilon(prepared, sizes, smallest), *of_sizes]
+
+
+def category_of(warning: str, prepared: PreparedRun) -> type[UserWarning]:
+    """Returns ``PrivacyWarning`` for a warning of this round, unless it only says that the result will be poor."""
+    of_too_few = _about_too_few_peers(prepared.config, *_expected_sizes(prepared))
+    return UserWarning if warning in (_OTHER_DATA, *_about_leaving(prepared), *of_too_few) else PrivacyWarning
+
+
+def _expected_sizes(prepared: PreparedRun) -> tuple[list[int], int]:
+    """Returns the size of each cluster if the expected peers join, and their number."""
+    rows = int(prepared.sizes.sum())
+    peers = prepared.config.exchange.quorum or rows
+    return [round(size * peers / rows) for size in prepared.sizes.tolist()], peers
 
 
 def _about_too_few_peers(config: Config, sizes: Sequence[int], peers: int) -> list[str]:
@@ -127,7 +140,7 @@ def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
         yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option
     yield from _about_leaving(prepared)
     if not prepared.split.verified:
-        yield "the data differ from the published data set of this name; to compare results, fetch it again"
+        yield _OTHER_DATA
 
 
 def _about_leaving(prepared: PreparedRun) -> Iterator[str]:

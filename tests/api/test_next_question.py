@@ -25,7 +25,7 @@ from support.network.weekly_rounds import (
 )
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
-from p2p_labeldp.errors import PeerUnreachable
+from p2p_labeldp.errors import PeerUnreachable, PrivacyError
 from p2p_labeldp.events import Asked, Ended, Joined, Reported
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.stored_events import Offered
@@ -427,3 +427,14 @@ async def test_a_warning_names_the_caller_or_else_take_part(organiser, start):
     files = [one.filename for one in caught if re.search("^a new key|uses its numbers as they are", str(one.message))]
     assert len(files) == 2
     assert all(file.endswith("take_part.py" if start == "task" else "test_next_question.py") for file in files)
+
+
+@pytest.mark.filterwarnings("ignore")
+@with_open_round
+async def test_a_row_with_an_index_is_refused_only_before_its_peer_has_joined(organiser):
+    row = pytest.importorskip("pandas").Series(ROWS[0], index=["Unnamed: 0"])
+    own = {"classes": CLASSES, "learner": organiser.address, "key": "own.key", "once": True}
+    with pytest.raises(PrivacyError, match="is the index of a data frame"):
+        await take_part(row, 1, **own)
+    assert (await take_part(row, 1, keep="Unnamed: 0", **own)).outcome == "waiting"
+    assert (await take_part(row, 1, **own)).outcome == "waiting"

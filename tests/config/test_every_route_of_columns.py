@@ -230,7 +230,7 @@ def test_the_drawn_python_calls_notice_a_dropped_label(form, monkeypatch):
         return {key: value for key, value in settings_beside(self, settings).items() if key != "data.label"}
 
     monkeypatch.setattr(DataArguments, "settings_beside", without_label)
-    with pytest.raises(AssertionError):
+    with pytest.raises((AssertionError, pytest.fail.Exception)):  # an array is then not refused
         test_a_python_call_hides_the_columns_of_its_settings_or_names_them(form, 0)
 
 

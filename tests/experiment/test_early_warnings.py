@@ -13,6 +13,7 @@ import pytest
 
 from p2p_labeldp import load, open_round, run
 from p2p_labeldp.cli import main
+from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import early_warnings, prepare
 from p2p_labeldp.experiment.real_round import deployed_learner
 from p2p_labeldp.reports import result_warnings
@@ -160,3 +161,11 @@ def test_a_deployment_plans_the_epsilon_at_one_in_n_that_its_simulation_has(caps
     enforced, simulated = re.findall(r"At a delta of 1/800, .* at most (\S+),", printed)
     assert f"or {simulated} at 1/800" in printed
     assert float(enforced) > float(simulated)  # the peers also accept rosters with a smaller pool
+
+
+def test_only_a_warning_about_the_protection_is_a_privacy_warning():
+    config = load("iris", ["conditions.leaving=0.3", "mechanism.tolerated_loss=0.1", "mechanism.target_epsilon=8"])
+    with pytest.warns(UserWarning, match="weak protection|probably be lost") as caught:
+        run(config, engine="population", seed=None)
+    categories = {"probably be lost" in str(one.message): one.category for one in caught}
+    assert categories == {True: UserWarning, False: PrivacyWarning}

@@ -38,6 +38,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     NumberColumn,
     is_missing,
 )
+from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign
@@ -212,7 +213,7 @@ def _kept_column_names(row: OwnRow, columns: Columns) -> set[str | None]:
 
 def _notes_on_unused_keep(row: OwnRow, columns: Columns) -> tuple[str, ...]:
     numeric = _finder([column.name for column in columns if isinstance(column, NumberColumn)])
-    unmatched = [name for name in row.keep if numeric.find(name) is None]
+    unmatched = [name for name in row.keep if numeric.find(name) is None and name not in named_as_index(row.names)]
     if not unmatched:
         return ()
     return (f"keeping {quote_list(unmatched)} has no effect, because the round has no such column of numbers",)

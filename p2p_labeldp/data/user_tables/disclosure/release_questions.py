@@ -186,6 +186,11 @@ def of_public_table(reading: TableReading, features: npt.NDArray[np.float64], *,
     return [*questions, *_about_index(names, kept, python="data.keep")]
 
 
+def of_own_row(names: Sequence[str], *, keep: Iterable[str]) -> list[Finding]:
+    """Returns the findings on the row of one peer, of which only the ``names`` can show anything."""
+    return _about_index(names, set(map(Rows.of_header(names).find, keep)), python="keep")
+
+
 def _about_index(names: Sequence[str], kept: Collection[str | None], *, python: str) -> list[Finding]:
     return [
         question_about([name], f"{name!r} is the index of a data frame: {_SHOWS_ORDER}", kept=kept, python=python)

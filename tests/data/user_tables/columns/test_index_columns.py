@@ -12,7 +12,7 @@ from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
-from p2p_labeldp.errors import PrivacyError, PrivacyWarning
+from p2p_labeldp.errors import PrivacyError
 
 INDEX = "__index_level_0__"
 SORTED = pd.DataFrame({"dose": np.random.default_rng(0).normal(size=90).round(3), "ill": ["yes"] * 45 + ["no"] * 45})
@@ -71,8 +71,8 @@ def test_look_says_why_and_the_owner_can_keep_the_column(tmp_path, capsys):
     assert user_tables.load(path, label="ill", choices=Choices(keep=(INDEX,))).names == ("dose", INDEX)
 
 
-@pytest.mark.filterwarnings("error::p2p_labeldp.errors.PrivacyWarning")
-def test_functions_that_use_all_columns_warn(tmp_path):
+@pytest.mark.filterwarnings("ignore")
+def test_functions_that_use_all_columns_refuse_it(tmp_path):
     frame = pd.DataFrame({"dose": FRAME["dose"].to_numpy(), INDEX: range(60)})
     common = {"classes": ["no", "yes"], "listen": "127.0.0.1:0"}
 
@@ -82,5 +82,6 @@ def test_functions_that_use_all_columns_warn(tmp_path):
 
     with pytest.raises(PrivacyError, match="is the index of a data frame"):
         asyncio.run(lead())
-    with pytest.raises(PrivacyWarning, match="is the index of a data frame"):
-        asyncio.run(take_part(frame.iloc[0], "no", learner="", key=tmp_path / "key", **common))
+    for row in frame.iloc[0], frame.iloc[0].to_dict():
+        with pytest.raises(PrivacyError, match=rf"^features: .* is the index of a data frame.*keep=\['{INDEX}'\]"):
+            asyncio.run(take_part(row, "no", learner=f"{'0' * 64}@127.0.0.1:9", key=tmp_path / "key", **common))
