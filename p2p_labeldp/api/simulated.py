@@ -94,7 +94,8 @@ class Simulated(Tabular, ResultWithModel):
     def accuracy(self) -> float | None:
         """Accuracy of the model on the held-out rows; None without such rows or without reports.
 
-        ``result.accuracy`` also has the accuracies to compare it with.
+        Without a seed it is an estimate from noisy counts, and None if the rows are too few for that noise.
+        ``result.accuracy`` also has its interval, or the accuracies to compare it with.
         """
         return self.result.accuracy.private
 

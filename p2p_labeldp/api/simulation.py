@@ -80,7 +80,8 @@ def simulate(
     """Runs a whole round on this computer, with every row as a peer, and trains a model on the peers' reports.
 
     Use it to see which accuracy and which guarantees a round among real peers would give on your data. By default a
-    fifth of the rows is held out to test the model, and the labels of these rows are not protected.
+    fifth of the rows is held out to test the model, and noise in the figures about them gives their labels the
+    round's epsilon too.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Without ``y``, the first argument is taken as ``data``.
@@ -107,8 +108,7 @@ def simulate(
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Fraction of a cluster's members that may be missing. If it is not given and ``conditions`` let
             peers leave, resampling tolerates 0.25.
-        test_size: Fraction of rows that are held out to test the model. Their labels are not protected. With 0, all
-            labels are protected and no accuracy is measured.
+        test_size: Fraction of rows that are held out to test the model. With 0, no accuracy is measured.
         model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
             ``nearest_neighbours``.
         method: ``plain`` trains on each report as it is. ``means`` pairs it with the mean row of its cluster. ``risk``

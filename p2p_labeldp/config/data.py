@@ -63,7 +63,7 @@ class Data(Section, frozen=True, kw_only=True):
     make a trial faster, and its model less accurate."""
 
     test_share: Annotated[float, Real(at_least=0, below=1)] = 0.2
-    """Fraction of the rows that are held out to test the model. Their labels are not protected; see
+    """Fraction of the rows that are held out to test the model. Noise gives their labels the run's epsilon; see
     docs/guide/tables.md#held-out-rows. A larger fraction makes the test more exact, but leaves fewer rows for training.
     The image sets ignore this key, because they come with their own test rows.
 

@@ -15,8 +15,8 @@ undo it. So a run without a seed first brings the rows into an order that does n
 For example, take the rows (61, sick), (54, sick), (54, healthy) and (47, healthy), where the age is the only feature.
 The row with 47 always comes first and the row with 61 last. The secret decides the order of the two in the middle.
 
-The secret is stored in the user's state directory and used for every run. The labels of held-out rows are not
-protected, so a new secret for each run would hold out other rows each time, and expose more and more labels.
+The secret is stored in the user's state directory and used for every run. So a learner that resumes its round holds
+out the same rows as ``deploy`` did, and nobody is both a peer and held out.
 
 Changing one label changes nothing outside its group of rows with equal features. With two classes it changes the label
 at one position. With K classes it can change K - 1 positions. No rule that ignores the order of the lines always
@@ -118,7 +118,7 @@ def _secret() -> bytes:
 def _secret_of_process(reason: str) -> bytes:
     logging.getLogger(__name__).warning(
         "warning: the secret that orders rows with equal features cannot be kept (%s), so further runs can hold out"
-        " other rows, whose labels are not protected; set XDG_STATE_HOME to a lasting directory",
+        " other rows; set XDG_STATE_HOME to a lasting directory",
         reason,
     )
     return os.urandom(_SECRET_BYTES)

@@ -8,7 +8,7 @@ resampling is compared with.
 
 A user's table has no seed by default. Private random choices then come from the operating system, and public ones
 (held-out rows, the start of KMeans) from a fixed seed. The files of such a run may be shared. They contain no label
-requests, and no figure that was computed from the peers' true labels.
+requests, no figure that was computed from the peers' true labels, and only noisy figures about the held-out labels.
 
 True labels reach only the peers and the two baselines of accuracy. Clustering, topology and planning see features and
 sizes only.
@@ -37,7 +37,7 @@ The round and its result:
 - ``run_round``: runs it on one of the engines; ``central_release`` releases all labels at once, without peers
 - ``guarantees``: those of the result, for any mechanism; ``conditions``: counts what a bad network did
 - ``loss_remedy``: the settings that would probably save the reports which such a network has cost
-- ``training``: chooses how the model is trained
+- ``training``: chooses how the model is trained; ``judging``: tests it on the held-out rows, with noise
 - ``single_cluster``: explains why one cluster gives no useful model
 - ``shares``: the share of each class, also by the ``unmixed_columns``; ``planned_margin``: its margin, in advance
 """

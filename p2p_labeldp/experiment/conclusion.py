@@ -15,30 +15,33 @@ from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Accepted, Ended, Event
-from p2p_labeldp.experiment import mixed_columns, shares, training
+from p2p_labeldp.experiment import judging, mixed_columns, shares, training
 from p2p_labeldp.experiment.guarantees import Guarantees
+from p2p_labeldp.experiment.judging import Judgement
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import adversaries, gossip_spread, separation
-from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.turnout import Turnout
-from p2p_labeldp.results.verdict import Verdict
 from p2p_labeldp.results.versions import versions
 
 _Stopwatch = Callable[[], dict[str, float]]
-_UNTESTED = Accuracy(private=None, non_private=None, majority=None)
+_WITHOUT_ROWS = Judgement(Accuracy(private=None, non_private=None, majority=None), None)
 
 
 class TrainingPlan(NamedTuple):
-    """What the learner knew before the round. A study has nothing ``prepared``, so no held-out rows and no gossip."""
+    """What the learner knew before the round. A study has nothing ``prepared``, so no held-out rows and no gossip.
+
+    ``untested`` is a reason not to read the held-out labels.
+    """
 
     config: Config
     label_space: LabelSpace
     prepared: PreparedRun | None
     is_deployed: bool
     reading: TableReading | None
+    untested: str = ""
 
 
 class OriginFields(TypedDict):
@@ -59,16 +62,19 @@ class OriginFields(TypedDict):
 def conclude(
     plan: TrainingPlan, played: RoundResult, guarantees: Guarantees, origin: OriginFields, seconds: _Stopwatch
 ) -> tuple[Result, Any]:
-    """Returns the result of a round, and its model. It asks for the ``seconds`` as soon as the model is tested."""
-    config, label_space, prepared, is_deployed, reading = plan
+    """Returns the result of a round, and its model.
+
+    It asks for the ``seconds`` before it adds noise to the held-out counts, whose time would hint at that noise.
+    """
+    config, label_space, prepared, is_deployed, reading, _ = plan
     noisy = played.noisy
     with convergence.watched() as fits:
         model = training.fit(prepared, noisy) if prepared else training.fit_study(config.learner, label_space, noisy)
     with convergence.watched() as baseline_fits:
-        accuracy = training.accuracy_of(prepared, model) if prepared else _UNTESTED
+        exact = training.accuracy_of(prepared, model) if prepared and origin["seed"] is not None else None
     mechanism = prepared.mechanism if prepared else None
     learner = training.describe_training(model, config.learner.model, noisy, mechanism, converged=fits.converged)
-    if learner is not None and accuracy.non_private is not None:  # only a seeded run has used the true labels
+    if learner is not None and exact is not None and exact.non_private is not None:
         learner = msgspec.structs.replace(learner, baseline_converged=baseline_fits.converged)
     class_shares = shares.of_round(
         config,
@@ -80,11 +86,13 @@ def conclude(
         is_deployed=is_deployed,
     )
     last_report = _last_time(played, Accepted)
+    times = seconds()
+    accuracy, verdict = _judge(plan, model, noisy, guarantees, seed=origin["seed"])
     result = Result(
         **origin,
         **guarantees,
         **class_shares,
-        seconds=seconds(),
+        seconds=times,
         round_seconds=last_report,
         end_seconds=_last_time(played, Ended) if last_report is None and not plan.is_deployed else None,
         outcomes=played.outcomes,
@@ -93,9 +101,9 @@ def conclude(
         peer_processes=played.peer_processes,
         conditions=played.conditions,
         reports=noisy.reports() if config.output.reports and not is_deployed else None,
-        accuracy=accuracy,
+        accuracy=exact or accuracy,
         learner=learner,
-        verdict=_verdict(prepared, model, noisy, guarantees, is_deployed=is_deployed) if prepared else None,
+        verdict=verdict,
         separation=_separation(plan, noisy),
         gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
         unverified=prepared is not None and not prepared.split.verified,
@@ -113,15 +121,17 @@ def _separation(plan: TrainingPlan, noisy: NoisyReports) -> dict[str, float]:
     return separation.of_columns(noisy.features, noisy.clusters, columns)
 
 
-def _verdict(
-    prepared: PreparedRun, model: Any, noisy: NoisyReports, guarantees: Guarantees, *, is_deployed: bool
-) -> Verdict | None:
-    """Judges the model on the held-out rows. A deployed learner does so only where the AUC decides."""
-    if is_deployed and training.leading_score_of(prepared) is not Score.AUC:
-        return None
+def _judge(
+    plan: TrainingPlan, model: Any, noisy: NoisyReports, guarantees: Guarantees, *, seed: int | None
+) -> Judgement:
+    if plan.prepared is None:
+        return _WITHOUT_ROWS
+    if plan.untested:
+        return judging.untested(plan.prepared, plan.untested)
     stated_flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
-    flips = (noisy.flips or {}) if is_deployed else stated_flips
-    return training.held_out_verdict(prepared, model, noisy, flips, is_deployed=is_deployed)
+    flips = (noisy.flips or {}) if plan.is_deployed else stated_flips
+    epsilon = judging.epsilon_for(guarantees["views"], seed=seed)
+    return judging.judge(plan.prepared, model, noisy, flips, epsilon=epsilon, is_deployed=plan.is_deployed)
 
 
 def _last_time(played: RoundResult, kind: type[Event]) -> float | None:

@@ -8,24 +8,20 @@ costs no privacy.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
-import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.config import Learner, Mechanism, unused_keys
+from p2p_labeldp.config import Learner
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.sections import LearnerMethod
-from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables.findings import advice_to_keep
-from p2p_labeldp.experiment import config_checks, shared_work, single_cluster
+from p2p_labeldp.experiment import config_checks, shared_work
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.shared_work import Scores
@@ -34,7 +30,6 @@ from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.class_calibration import FlippedReports
 from p2p_labeldp.learning.label_sums import Integers, LabelSums
 from p2p_labeldp.learning.terms import Floats
-from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
@@ -45,7 +40,7 @@ from p2p_labeldp.results.held_out_counts import HeldOutCounts
 from p2p_labeldp.results.leading_score import Score, leading_score
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, auc, figures_of
-from p2p_labeldp.results.verdict import Verdict, other_mechanisms, verdict_of, with_advice_on_numbers, with_given_groups
+from p2p_labeldp.results.verdict import Verdict, verdict_of
 
 
 def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) -> LearnerMethod:
@@ -233,12 +228,12 @@ def _accuracy_and_auc(split: Split, model: Any) -> tuple[float, float | None]:
 
 
 def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
+    """Returns the exact scores and their baselines. They read all true labels, so only a seeded run may have them."""
     split = prepared.split
     held_out = len(split.test_labels)
-    private = held_out_accuracy(prepared, model) if held_out and model is not None else None
-    # A result without a seed can be shared, so it must not use peers' true labels, nor have all digits of its AUC.
-    if not held_out or prepared.local_round.seed is None:
-        return Accuracy(private=private, non_private=None, majority=None, held_out=held_out)
+    if not held_out:
+        return Accuracy(private=None, non_private=None, majority=None, held_out=0)
+    private = None if model is None else held_out_accuracy(prepared, model)
     non_private, auc_non_private = non_private_scores(prepared, _accuracy_and_auc)
     auc_leads = leading_score_of(prepared) is Score.AUC
     return Accuracy(
@@ -277,7 +272,8 @@ def non_private_scores(prepared: PreparedRun, score: Callable[[Split, Any], Scor
 
 def non_private_verdict(prepared: PreparedRun) -> Verdict:
     """Judges the model that is trained on the true labels. The verdict is not private."""
-    return _judged(prepared, non_private_model(prepared), flip=0.0, alternatives=[])
+    model = non_private_model(prepared)
+    return verdict_from(prepared, model, count_held_out(prepared, model, math.inf), flip=0.0, alternatives=[])
 
 
 def non_private_model(prepared: PreparedRun) -> Any:
@@ -292,33 +288,16 @@ def non_private_model(prepared: PreparedRun) -> Any:
     return model
 
 
-def held_out_verdict(
-    prepared: PreparedRun, model: Any, noisy: NoisyReports, flips: Mapping[int, float], *, is_deployed: bool = False
-) -> Verdict | None:
-    """Judges whether the model is useful; None without a model. Reads true labels of held-out rows only."""
-    split = prepared.split
-    if model is None or not len(split.test_labels):
-        return None
-    alternatives = [] if is_deployed else other_mechanisms(prepared.kind.key, partial(_keys_refused_with, prepared))
-    verdict = _judged(prepared, model, flip=max(flips.values(), default=0.0), alternatives=alternatives)
-    ignores_clusters = isinstance(prepared.mechanism, UniformRR | NoPrivacy | MaskedFeatureSums)
-    if prepared.kind.key == kinds.RESAMPLING and (len(np.unique(noisy.clusters)) == 1 or prepared.has_one_centre):
-        verdict = single_cluster.explain_verdict(verdict, prepared)
-    elif split.train_groups is not None and not ignores_clusters:
-        verdict = with_given_groups(verdict)
-    verdict = with_advice_on_numbers(verdict)
-    if verdict.advice and prepared.columns_to_keep:
-        return verdict.advising([*advice_to_keep(prepared.columns_to_keep), *verdict.advice])
-    return verdict
-
-
-def _judged(prepared: PreparedRun, model: Any, *, flip: float, alternatives: Sequence[str]) -> Verdict:
-    counts = held_out_counts_of(prepared, model, math.inf)
+def verdict_from(
+    prepared: PreparedRun, model: Any, counts: HeldOutCounts, *, flip: float, alternatives: Sequence[str]
+) -> Verdict:
+    """Judges a model by the ``counts`` of its held-out rows. The other arguments are those of ``verdict_of``."""
     risk = _risk_figures(prepared, model, counts)
     return verdict_of(counts, label_space=prepared.split.label_space, flip=flip, risk=risk, alternatives=alternatives)
 
 
-def held_out_counts_of(prepared: PreparedRun, model: Any, epsilon: float) -> HeldOutCounts:
+def count_held_out(prepared: PreparedRun, model: Any, epsilon: float) -> HeldOutCounts:
+    """Counts the held-out labels by what the model predicts, with noise for ``epsilon``."""
     split = prepared.split
     case = _calibration(prepared, model).case if leading_score_of(prepared) is Score.AUC else None
     return held_out_counts.count(
@@ -332,15 +311,8 @@ def held_out_counts_of(prepared: PreparedRun, model: Any, epsilon: float) -> Hel
 
 
 def _calibration(prepared: PreparedRun, model: Any) -> Calibration:
-    return getattr(model, "calibration_", Calibration()).naming_the_event(prepared.split.label_space.classes)
-
-
-def _keys_refused_with(prepared: PreparedRun, kind: kinds.Kind) -> list[str]:
-    """Returns the settings of a run that would be refused if it were repeated with another mechanism."""
-    engine = prepared.engine if kind.by_peers else "population"
-    default = Mechanism(kind=kind.key, target_epsilon=1.0)
-    config = msgspec.structs.replace(prepared.config, mechanism=default)
-    return unused_keys.refused_keys(config, Use("run", engine=engine))
+    calibration: Calibration = getattr(model, "calibration_", Calibration())
+    return calibration.naming_the_event(prepared.split.label_space.classes)
 
 
 def leading_score_of(prepared: PreparedRun) -> Score:

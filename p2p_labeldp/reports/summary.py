@@ -51,7 +51,10 @@ def usefulness(result: Result, reader: Reader = str) -> str:
     if result.verdict is not None:
         return str(result.verdict)
     if result.accuracy.private is not None:
-        return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
+        about = "" if result.accuracy.epsilon is None else "about "
+        return f"The model has an accuracy of {about}{result.accuracy.private:.3f} on held-out rows."
+    if result.accuracy.untested:
+        return f"The model was not tested: {result.accuracy.untested}."
     if not result.accuracy.held_out and result.outcomes.get("reported"):  # early versions saved no number
         if result.turnout is not None and result.shares and has_one_resampled_roster(result):
             return "With a single roster, the model cannot use the features. The round shows the share of each class."
@@ -118,7 +121,11 @@ def flagged(verdict: Verdict, case: str) -> tuple[str, str]:
     """States how many held-out rows the model takes for ``case``: of that class, and of the other one."""
     cases, others = sorted(verdict.classes, key=lambda one: one.label != case)
     false_alarms = others.rows - others.found
-    return f"{cases.found} of {cases.rows} {cases.label!r}", f"{false_alarms} of {others.rows} {others.label!r}"
+    about = "about " if verdict.has_noise else ""
+    return (
+        f"{about}{cases.found} of {cases.rows} {cases.label!r}",
+        f"{about}{false_alarms} of {others.rows} {others.label!r}",
+    )
 
 
 def gossip(result: Result) -> list[str]:

@@ -108,7 +108,8 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """
 
     private: float | None
-    """Accuracy of the model trained on the reports; null without reports or held-out rows."""
+    """Accuracy of the model trained on the reports; null without reports or held-out rows, or if ``untested``. With
+    ``epsilon``, it is an estimate from noisy counts."""
     non_private: float | None
     """Accuracy of the same model trained on true labels; null without a seed or held-out rows."""
     majority: float | None
@@ -119,6 +120,13 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """AUC of the model trained on the reports, not rounded. Only a seeded run that is judged by its AUC has it."""
     auc_non_private: float | None = None
     """AUC of the same model trained on true labels, in such a run."""
+    epsilon: float | None = None
+    """Guarantee of each held-out label, at delta = 0, for ``private`` and the whole verdict together. It equals the
+    epsilon against the learner. Left out if the figures are exact: with a seed, without privacy, and up to 0.15.0."""
+    interval: tuple[float, float] | None = None
+    """95 % confidence interval of ``private``, which allows for the noise; left out like ``epsilon``."""
+    untested: str = ""
+    """Why the held-out rows have not tested a model that was trained; otherwise left out."""
 
 
 class LearnerResult(msgspec.Struct, frozen=True, kw_only=True):

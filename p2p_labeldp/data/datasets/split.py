@@ -31,7 +31,7 @@ class Split:
         train_features: One row per peer, shape (n, d), float64; peer i holds row i. Public.
         train_labels: The private labels, shape (n,), uint8, indices into ``label_space``.
         test_features: Held-out rows, shape (m, d), float64.
-        test_labels: Their labels, shape (m,), uint8. They test the model and are not protected.
+        test_labels: Their labels, shape (m,), uint8. Private; they test the model.
         label_space: The public classes.
         name: Name of the data set.
         verified: False if the files differ from the published ones. Then results must say ``unverified``.
@@ -179,6 +179,6 @@ def label_space_of(name: str) -> LabelSpace:
 def constant_accuracy(test_labels: npt.NDArray[np.integer]) -> float:
     """Returns the accuracy of the best constant, which always predicts the most frequent class of the held-out rows.
 
-    This is the baseline of every model. It reads no training label, so it costs no privacy.
+    This is the baseline of every model. It is exact, so a private run must not publish it.
     """
     return float(np.bincount(test_labels).max() / len(test_labels))

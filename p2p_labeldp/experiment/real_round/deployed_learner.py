@@ -18,7 +18,13 @@ from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded, Traffic
 from p2p_labeldp.experiment import config_checks, planned_margin, preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.real_round import deployed_result, needed_members, public_round, tolerated_colluders
+from p2p_labeldp.experiment.real_round import (
+    deployed_result,
+    first_figures,
+    needed_members,
+    public_round,
+    tolerated_colluders,
+)
 from p2p_labeldp.experiment.real_round.ignored_settings import about_ignored_settings
 from p2p_labeldp.experiment.real_round.kept_events import KeptEvents
 from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
@@ -84,12 +90,12 @@ async def lead(
     parameters = prepared.deployed_parameters
     kept = KeptEvents()
 
-    def train(collected: Collected, seen: Sequence[Event]) -> Run:
+    def train(collected: Collected, seen: Sequence[Event], untested: str = "") -> Run:
         if opening.resumed:  # it has counted only its messages since the restart
             seen = [event for event in seen if not isinstance(event, Traffic)]
-        return deployed_result.trained(prepared, collected, seen, setup.keys, began)
+        return deployed_result.trained(prepared, collected, seen, setup.keys, began, untested=untested)
 
-    so_far = ResultSoFar(out, kept.events, train, warn)
+    so_far = ResultSoFar(out, kept.events, partial(train, untested=first_figures.ONLY_AT_THE_END), warn)
     status = LearnerStatus(
         parameters.deadlines,
         say,
@@ -112,6 +118,7 @@ async def lead(
             say(f"the round is over; reports: {len(collected.reports):,}; training the model")
             progress.learning()
             done = await asyncio.to_thread(train, collected, events)
+            done = first_figures.with_first_figures(done, prepared, setup.store)
             _warn_of_unlikely_rows(prepared, collected, done, say)
             if out is not None and setup.store is not None:
                 await asyncio.to_thread(save_run, done, out)

@@ -35,8 +35,19 @@ if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 
 
-def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event], keys: Keys, began: float) -> Run:
-    """Returns the run of a round that began at the monotonic time ``began``, with its model and guarantees."""
+def trained(
+    prepared: PreparedRun,
+    collected: Collected,
+    events: Sequence[Event],
+    keys: Keys,
+    began: float,
+    *,
+    untested: str = "",
+) -> Run:
+    """Returns the run of a round that began at the monotonic time ``began``, with its model and guarantees.
+
+    ``untested`` is a reason not to test the model on the held-out rows.
+    """
     config = prepared.config
     all_members = turnout.of_events(
         events, complete=collected.complete, minimum_size=minimum_size(config), replies=collected.replies
@@ -60,7 +71,9 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         question=_label_name(reading_of(prepared)),
         columns=prepared.columns,
     )
-    plan = TrainingPlan(config, prepared.split.label_space, prepared, is_deployed=True, reading=prepared.reading)
+    plan = TrainingPlan(
+        config, prepared.split.label_space, prepared, is_deployed=True, reading=prepared.reading, untested=untested
+    )
     result, model = conclude(plan, played, guarantees, origin, lambda: {"total": time.monotonic() - began})
     return Run(
         result=result,

@@ -1,7 +1,8 @@
 """Saves what a real learner has, while some of its clusters still wait for missing members.
 
 The wait can last a day, and the model of the finished clusters is useful meanwhile. Saving it costs no privacy, because
-it is computed from reports that the learner has anyway, and that are all part of the final result.
+it is computed from reports that the learner has anyway, and that are all part of the final result. It is not
+tested on held-out rows, because every test would cost their labels the round's epsilon again.
 """
 
 import asyncio

@@ -156,7 +156,7 @@ def measured(bands: Sequence[MeasuredSize], *, key: str) -> str:
 
 def accuracy(lines: Sequence[ChartRow], *, intervals: bool, key: str) -> str:
     """Draws the accuracy of a run's model and of its baselines."""
-    bars = f" The ranges are {CONFIDENCE:.0%} binomial confidence intervals." if intervals else ""
+    bars = f" The ranges are {CONFIDENCE:.0%} confidence intervals." if intervals else ""
     return _dots(lines, key=f"{key}-accuracy", title="Accuracy on held-out rows", caption="Accuracy: {}." + bars)
 
 
@@ -200,11 +200,16 @@ def calibration(risk: RiskFigures, *, key: str) -> str:
     """Plots the observed share of cases against the predicted risk, in percent."""
     points = [(100 * group.risk, 100 * group.cases / group.rows) for group in risk.groups]
     description = "; ".join(f"predicted {x:.2g} %, observed {y:.1f} %" for x, y in points)
-    groups = f"groups of about {risk.groups[0].rows:,} rows with similar risks" if points[1:] else "all held-out rows"
+    fewest, most_rows = min(group.rows for group in risk.groups), max(group.rows for group in risk.groups)
+    sizes = f"about {most_rows:,}" if most_rows <= fewest + 1 else f"{fewest:,} to {most_rows:,}"
+    groups = f"groups of {sizes} rows with similar risks" if points[1:] else "all held-out rows"
     subject = f"Calibration: the share of {risk.case!r} in {groups}"
     if len(points) < FEWEST_NUMBERS:
         return markup.part("paragraph", f"{subject} ({description}).")
-    bars = [(100 * one.risk, *(100 * end for end in share_interval(one.cases, one.rows))) for one in risk.groups]
+    bars = [
+        (100 * one.risk, *(100 * end for end in one.interval or share_interval(one.cases, one.rows)))
+        for one in risk.groups
+    ]
     most = svg_charts.ROOM * points[-1][0]
     series = [
         Series(name="held-out rows", style="learner", points=points, line=False, bars=bars),
@@ -216,11 +221,14 @@ def calibration(risk: RiskFigures, *, key: str) -> str:
     return markup.figure(chart, key=f"{key}-calibration", title=title, said=description, caption=caption)
 
 
-def dot(name: str, share: float, rows: int | None) -> ChartRow:
-    """Returns a chart entry for a proportion, with a confidence interval if the sample size ``rows`` is known."""
+def dot(name: str, share: float, rows: int | None, noisy_interval: tuple[float, float] | None = None) -> ChartRow:
+    """Returns a chart entry for a proportion, with a confidence interval if the sample size ``rows`` is known.
+
+    A proportion from noisy counts brings its own interval.
+    """
     if not rows:
         return ChartRow(name=name, value=share, text=f"{share:.3f}")
-    low, high = interval(share, rows)
+    low, high = noisy_interval or interval(share, rows)
     return ChartRow(
         name=name, value=share, text=f"{share:.3f} ({low:.3f}{markup.HYPHEN}{high:.3f})", interval=(low, high)
     )

@@ -70,9 +70,13 @@ def _score_figure(runs: Sequence[SavedRun]) -> str:
     else:
         draw = figures.accuracies
         shown = [(name, one.accuracy) for name, one in tested if not summary.has_misleading_accuracy(one)]
-        dots = [figures.dot(name, one.private, one.held_out) for name, one in shown if one.private is not None]
+        dots = [
+            figures.dot(name, one.private, one.held_out, one.interval) for name, one in shown if one.private is not None
+        ]
     return draw(dots) if len(dots) >= figures.FEWEST_NUMBERS else ""  # the table has them too
 
 
 def _format_accuracy(accuracy: Accuracy) -> str:
-    return "-" if accuracy.private is None else figures.dot("", accuracy.private, accuracy.held_out).text
+    if accuracy.private is None:
+        return "-"
+    return figures.dot("", accuracy.private, accuracy.held_out, accuracy.interval).text

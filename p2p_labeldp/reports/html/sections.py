@@ -137,5 +137,13 @@ def _accuracies(result: Result) -> list[ChartRow]:
     accuracy = result.accuracy
     verdict = result.verdict
     majority = accuracy.majority if verdict is None else verdict.constant_accuracy
-    shares = {"this model": accuracy.private, "without privacy": accuracy.non_private, "most frequent label": majority}
-    return [figures.dot(name, share, accuracy.held_out) for name, share in shares.items() if share is not None]
+    shares = {
+        "this model": (accuracy.private, accuracy.interval),
+        "without privacy": (accuracy.non_private, None),
+        "most frequent label": (majority, None if verdict is None else verdict.constant_interval),
+    }
+    return [
+        figures.dot(name, share, accuracy.held_out, interval)
+        for name, (share, interval) in shares.items()
+        if share is not None
+    ]

@@ -7,5 +7,5 @@
 
 An answer has a short form that fits on one screen, and a verbose form with everything. The short form never leaves out
 a caveat that changes what a person may rely on: a known seed, public features, the local epsilon, the assumed learner,
-a condition outside the proof, unprotected held-out rows, or a figure that is not private.
+a condition outside the proof, what holds for held-out labels, or a figure that is not private.
 """

@@ -77,9 +77,6 @@ def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: 
     if claims.learner is None:
         reason = "no cluster took part, so no label was released."
         return TextSection(TITLE, [Marked(Tone.WARNING, "No guarantee:", reason)])
-    unprotected = PUBLIC_FEATURES
-    if result.accuracy.private is not None:
-        unprotected = "The features are public, and the held-out labels are not protected."
     if math.isinf(claims.learner.epsilon):
         return TextSection(TITLE, [Marked(Tone.BAD, "None:", f"the learner can learn the labels. {PUBLIC_FEATURES}")])
 
@@ -87,11 +84,20 @@ def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: 
     parts: list[Part] = [SMALLER_IS_BETTER.format("label") if result.seed is None else seeded(result.seed)]
     parts += rated_table([_rated(one, claims, is_claimed=bool(result.claim)) for one in protections], result.notes)
     conditions = [*_about_learner(claims, result.claim, verbose=verbose), _about_local(claims, result.claim, verbose)]
-    parts.append(" ".join([*map(reader, conditions), unprotected]))
+    parts.append(" ".join([*map(reader, conditions), _about_other_data(result)]))
     parts += map(warning, claims.admission) if result.open_to_all else claims.admission
     if verbose:
         parts += _details(result, protections, strict_epsilon)
     return TextSection(TITLE, parts)
+
+
+def _about_other_data(result: Result) -> str:
+    """Says what holds for the features, and for the held-out labels if figures about them are published."""
+    if result.accuracy.epsilon is not None:
+        return f"The features are public. Held-out labels have epsilon {places_up(result.accuracy.epsilon)}."
+    if result.accuracy.private is not None and result.seed is None:  # a run that a version up to 0.15.0 has saved
+        return "The features are public, and the held-out labels were not protected."
+    return PUBLIC_FEATURES
 
 
 def of_plan(

@@ -190,7 +190,11 @@ def _model(result: Result, reader: Reader, *, verbose: bool) -> Iterator[Part]:
         yield _judged(result, verdict, verbose=verbose)
     elif (baseline := result.accuracy.non_private) is not None and result.accuracy.private is not None:
         yield f"{summary.usefulness(result, reader)} It has {baseline:.3f} without privacy."  # of an early version
-    elif result.accuracy.private is not None or (result.outcomes.get("reported") and not result.accuracy.held_out):
+    elif (
+        result.accuracy.private is not None
+        or result.accuracy.untested
+        or (result.outcomes.get("reported") and not result.accuracy.held_out)
+    ):
         yield summary.usefulness(result, reader)
     else:
         yield Marked(Tone.BAD, "No model was trained:", "there were no reports.")
@@ -224,6 +228,8 @@ def _judged(result: Result, verdict: Verdict, *, verbose: bool) -> Marked:
 
 def _auc(scores: Accuracy, risk: RiskFigures) -> str:
     """States the AUC and its baselines. Only a seeded run has a third digit, and a model without privacy."""
+    if scores.epsilon is not None:  # the noise can be large, so the figure does not stand alone
+        return f"The AUC is {risk.auc}; guessing gets 0.5."
     if scores.auc is None or scores.auc_non_private is None:
         return f"The AUC is {risk.auc.value:.2f}; guessing gets 0.5."
     return f"The AUC is {scores.auc:.3f}, and {scores.auc_non_private:.3f} without privacy; guessing gets 0.5."
@@ -235,6 +241,8 @@ def _accuracy(result: Result, *, verbose: bool) -> str:
     if verbose and result.verdict is not None:
         low, high = result.verdict.interval
         sentence += f" ({low:.3f} to {high:.3f} with 95 % confidence)"
+    elif accuracy.interval is not None:
+        sentence += " ({:.2f} to {:.2f})".format(*accuracy.interval)
     if accuracy.non_private is not None:
         sentence += f", and {accuracy.non_private:.3f} without privacy"
     return f"{sentence}."
@@ -247,4 +255,5 @@ def _classes(verdict: Verdict) -> TextTable:
         baseline = one.rows if one.label == verdict.commonest else 0
         name = one.label if printable(one.label) == one.label else repr(one.label)
         rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
-    return TextTable(rows, ("held-out rows", "correct", f"always {verdict.commonest!r}"))
+    title = "held-out rows, with noise" if verdict.has_noise else "held-out rows"
+    return TextTable(rows, (title, "correct", f"always {verdict.commonest!r}"))
