@@ -31,7 +31,8 @@ from p2p_labeldp.mechanisms import discrete_laplace
 Integers = npt.NDArray[np.integer[Any]]
 Floats = npt.NDArray[np.float64]
 
-_MOST_CELLS = 5  # for the rows with one prediction; each further cell adds noise, and hardly refines the AUC
+_MOST_CELLS = 5  # on one side of the threshold; each further cell adds noise, and hardly refines the AUC
+_LEAST_SIDE = 0.05  # share of the rows below which those with one prediction are too few to be such a side
 _FEWEST_SCALES = 3  # rows, in units of the noise's scale, below which any accuracy could give any figure
 
 
@@ -182,26 +183,33 @@ def _sensitivity(classes: int) -> int:
 
 
 def _cells(is_flagged: npt.NDArray[np.bool_], scores: Floats | None, epsilon: float) -> Integers:
-    """Returns the cell of each row: first those of the rows that are not flagged, each by ascending score.
+    """Returns the cell of each row. Cells are numbered by ascending score, and rows with equal scores share one.
 
-    The flagged rows get cells of their own, so that the accuracy follows from the table, and so that the few rows with
-    the highest risks of a rare class are told apart. Rows with equal scores share a cell.
+    No cell has both predictions, so that the accuracy follows from the table. The rows on both sides of the threshold
+    get equally many cells. If a class is rare, its few rows with the highest risks are thus told apart, while the many
+    others add little noise. If nearly all rows have one prediction, the tenth nearest to the other is such a side.
     """
     from scipy.stats import rankdata
 
-    if scores is not None and math.isinf(epsilon):
+    if scores is None:
+        return np.unique(is_flagged, return_inverse=True)[1]
+    if math.isinf(epsilon):
         return np.arange(len(scores))
-    cells = _MOST_CELLS * is_flagged.astype(np.int64)
-    if scores is not None:
-        for side in (is_flagged, ~is_flagged):
-            if rows := int(side.sum()):
-                cells[side] += ((rankdata(scores[side]) - 0.5) / rows * _cells_for(rows, epsilon)).astype(np.int64)
-    return np.unique(cells, return_inverse=True)[1]
+    is_high = is_flagged
+    if not _LEAST_SIDE <= is_flagged.mean() <= 1 - _LEAST_SIDE:
+        is_high = rankdata(scores) / len(scores) > (0.9 if is_flagged.mean() < 0.5 else 0.1)
+    smaller_side = int(min(is_high.sum(), (~is_high).sum())) or len(scores)
+    cells = _MOST_CELLS * is_high.astype(np.int64)
+    for side in (is_high, ~is_high):
+        if rows := int(side.sum()):
+            parts = max(_cells_for(smaller_side, epsilon), 1 if rows == smaller_side else 2)
+            cells[side] += ((rankdata(scores[side]) - 0.5) / rows * parts).astype(np.int64)
+    return np.unique(2 * cells + is_flagged, return_inverse=True)[1]
 
 
 def _cells_for(rows: int, epsilon: float) -> int:
     """Returns into how many cells to divide rows. More cells show more of their order, but each adds its noise."""
-    return min(max(round(0.6 * (rows * min(epsilon, 2.0)) ** (1 / 3)), 1), _MOST_CELLS)
+    return min(round(0.6 * (rows * min(epsilon, 2.0)) ** (1 / 3)), _MOST_CELLS)
 
 
 def _nearest_counts(noisy: Integers, *, most: Integers, total: int) -> Integers:

@@ -117,7 +117,7 @@ def test_a_notebook_shows_only_the_main_table_of_a_measurement():
 
 @pytest.mark.medium
 @pytest.mark.parametrize("has_pandas", [True, False])
-def test_a_notebook_shows_the_verdict_the_held_out_rows_and_the_seed(monkeypatch, has_pandas):
+def test_a_notebook_shows_the_verdict_the_caveats_and_the_seed(monkeypatch, has_pandas):
     features, positive = rows()
     done = simulate(X=features, y=np.where(positive, "<b>ill", "well"), seed=3)
     if not has_pandas:
@@ -126,7 +126,7 @@ def test_a_notebook_shows_the_verdict_the_held_out_rows_and_the_seed(monkeypatch
     (model,) = result_table.sections(done.result)[1].parts
     assert f"<strong>Useful at this epsilon:</strong> {escape(model.rest)}" in summary
     assert "its seed (3) is known" in summary
-    assert "held-out labels are not protected" in summary
+    assert "The features are public." in summary
     assert "&lt;b&gt;ill" in summary
     assert ("<table" in table) == has_pandas
 

@@ -1,4 +1,4 @@
-"""Held-out labels are not protected. So a run can hold out none, and further runs hold out few other rows."""
+"""A run can hold out no row, and further runs hold out few other rows."""
 
 import json
 from pathlib import Path

@@ -275,10 +275,18 @@ def test_the_page_of_a_deployment_names_no_peer():
     assert IDS[0] in rendered(kept(name=IDS[0]))
 
 
-def test_the_page_says_that_held_out_labels_are_not_protected():
-    assert "These labels are not protected" in rendered(kept())
+def test_the_page_states_the_epsilon_and_the_interval_of_noisy_figures():
+    noisy = Accuracy(private=0.9, non_private=None, majority=None, held_out=114, epsilon=0.5, interval=(0.701, 0.999))
+    text = rendered(kept(changed(accuracy=noisy)))
+    assert "<strong>epsilon 0.500</strong>" in text
+    assert "0.900 (0.701" in text
+    assert "were not protected" not in text
+
+
+def test_the_page_says_that_exact_figures_do_not_protect_held_out_labels():
+    assert "These labels were not protected" in rendered(kept())
     nobody = changed(accuracy=Accuracy(private=None, non_private=None, majority=None))
-    assert "These labels are not protected" not in rendered(kept(nobody))
+    assert "These labels were not protected" not in rendered(kept(nobody))
 
 
 def test_phases_match_the_events():
@@ -329,8 +337,8 @@ def test_the_comparison_names_trusted_parties():
 def test_a_missing_number_of_held_out_rows_gives_no_interval():
     text = rendered(kept(changed(accuracy=Accuracy(private=0.9, non_private=None, majority=None))))
     assert "an unknown number of held-out rows" in text
-    assert "binomial" not in text
-    assert "binomial" in rendered(kept())
+    assert "The ranges are" not in text
+    assert "The ranges are" in rendered(kept())
 
 
 def test_the_page_and_the_terminal_have_the_same_interval():

@@ -67,7 +67,7 @@ def test_a_deployment_has_neither_a_seed_warning_nor_baselines():
         assert text in shown(RESULT)
         assert text not in shown(deployed)
     assert "accuracy of 0.900" in shown(deployed)
-    assert "the held-out labels are not protected" in shown(deployed)
+    assert "the held-out labels were not protected" in shown(deployed)  # it states no epsilon for them
 
 
 def test_an_infinite_epsilon_is_explained():
