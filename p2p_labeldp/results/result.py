@@ -122,7 +122,7 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """AUC of the same model trained on true labels, in such a run."""
     epsilon: float | None = None
     """Guarantee of each held-out label, at delta = 0, for ``private`` and the whole verdict together. It equals the
-    epsilon against the learner. Left out if the figures are exact: with a seed, without privacy, and up to 0.15.0."""
+    epsilon against the learner. Left out if the figures are exact, as with a seed or without privacy."""
     interval: tuple[float, float] | None = None
     """95 % confidence interval of ``private``, which allows for the noise; left out like ``epsilon``."""
     untested: str = ""
