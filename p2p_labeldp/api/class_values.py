@@ -51,7 +51,8 @@ def as_given(names: Sequence[str], y: npt.ArrayLike, classes: Sequence[Any] | No
     if not all(map(np.isscalar, values)):  # NumPy would unpack a tuple
         return np.fromiter(values, dtype=object)
     array = np.array(values)
-    if array.dtype.kind == labels.dtype.kind and array.astype(labels.dtype).tolist() == array.tolist():
+    kinds = {array.dtype.kind, labels.dtype.kind}
+    if (len(kinds) == 1 or kinds == {"i", "u"}) and array.astype(labels.dtype).tolist() == array.tolist():
         return array.astype(labels.dtype)
     return array
 

@@ -19,17 +19,21 @@ from p2p_labeldp.data.user_tables import vector_advice
 _TEXT_OR_GAP = re.compile(r".* (string|dtype) to float.*|dtype='numeric' is not [^.]*|Input X contains NaN|.*'NAType'")
 
 
-def for_training(model: Any, X: Any, y: Any, *, needs_numbers: bool) -> tuple[Any, npt.NDArray[Any]]:
+def for_training(model: Any, X: Any, y: Any, *, has_groups: bool) -> tuple[Any, npt.NDArray[Any]]:
     """Returns the features as an array of numbers, and the labels. Sets the number and names of the model's features.
 
-    Unless it ``needs_numbers``, other features are accepted too, such as texts. The array is then None.
+    If there are groups and an estimator of the caller's, nothing of ours needs numbers. So other features are accepted
+    too, such as texts, and the array is then None.
     """
     nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
     try:
         with _advising_on(X):
             array, labels = validate_data(model, X, y, ensure_min_samples=2)
-    except (TypeError, ValueError):
-        if needs_numbers:
+    except (TypeError, ValueError) as exc:
+        if model.estimator is None:
+            raise
+        if not has_groups:
+            exc.add_note("If the estimator reads X as it is, give groups= to fit, because only clusters need numbers.")
             raise
         array = None
     if array is None:

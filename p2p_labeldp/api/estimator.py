@@ -281,8 +281,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     def _release_and_train(
         self, X: Any, y: Any, groups: npt.ArrayLike | None, peers: Iterable[Hashable] | None
     ) -> None:
-        needs_numbers = groups is None or self.estimator is None
-        array, y = classifier_input.for_training(self, X, y, needs_numbers=needs_numbers)
+        array, y = classifier_input.for_training(self, X, y, has_groups=groups is not None)
         given = X if array is None or hasattr(X, "columns") else None  # the checks name the columns of a frame
         if self.classes is None and np.unique(y).size == 1:
             raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")

@@ -67,8 +67,8 @@ def _curve(scores: Floats, reports: FlippedReports) -> ClassCalibration:
         odds = Calibration.for_any_size(scores[:, 1] - scores[:, 0], sums)
         return ClassCalibration(intercepts=np.array([0.0, odds.intercept]), slope=odds.slope)
     scale = max(1.0, float(_centred(scores).std()) / _USUAL_SPREAD)
-    score_rows = (scores / scale).__getitem__  # they are held out already, so the same scores serve every fold
-    curve = ClassCalibration.of(score_rows, lambda _chosen: score_rows, np.arange(len(scores)), reports)
+    # The scores are held out already. So they take the place of the features, and every model returns them unchanged.
+    curve = ClassCalibration.of(np.asarray, lambda _chosen: np.asarray, scores / scale, reports)
     return ClassCalibration(intercepts=curve.intercepts, slope=curve.slope / scale)
 
 
@@ -86,15 +86,15 @@ def _true_shares(probabilities: Floats, reports: FlippedReports, counts: Integer
         surplus = (observed - kept @ other - kept**2 @ probabilities) / len(kept)
     else:
         surplus = counts.sum(axis=0) / len(probabilities) - expected
-    shares = np.maximum(expected + surplus, expected / 2)  # noise can make the estimate of a rare class negative
+    shares = np.maximum(expected + surplus, expected / 5)  # noise can make the estimate of a rare class negative
     return np.asarray(shares / shares.sum())
 
 
 def _reproduced_share(scores: Floats, held_out: Floats) -> float:
     """Returns the squared correlation of both. It stays above 0, so that the rows keep their ranks."""
     one, other = _centred(scores), _centred(held_out)
-    correlation = np.vdot(one, other) / max(np.linalg.norm(one) * np.linalg.norm(other), 1e-12)
-    return max(float(correlation), 0.1) ** 2
+    correlation = float(np.vdot(one, other)) / max(float(np.linalg.norm(one) * np.linalg.norm(other)), 1e-12)
+    return max(correlation, 0.1) ** 2
 
 
 def _centred(scores: Floats) -> Floats:

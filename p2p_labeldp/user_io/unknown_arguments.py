@@ -28,7 +28,7 @@ _REMEDIES = {
     " real peers in one round",
     ("release_labels", "peers"): f"{_EVERY_ROW}; peers= takes their ids",
     ("LabelDPClassifier", "peers"): _EVERY_ROW,
-    ("LabelDPClassifier.fit", "sample_weight"): "weights are not supported, because they can reveal the labels",
+    ("LabelDPClassifier.fit", "sample_weight"): "it takes no weights, because they can reveal the labels",
     ("release_labels", "model"): "it trains no model; fit yours to X and y of the result, or use LabelDPClassifier",
     ("compare", "flip"): "all mechanisms are compared at the same target, so give epsilon=",
     ("plan", "flip"): "it finds the flip probability for epsilon=; `account` takes one, and finds its epsilon",
@@ -107,6 +107,8 @@ def _about_positions(title: str, names: Sequence[str], positional: Collection[st
     by_name = [f"{name}=" for name in names if name not in positional]
     takes = f"only {', '.join(by_position)}" if by_position else "no argument"
     text = f"{title}() takes {takes} by position, but got {len(by_position) + surplus}"
+    if weights := _REMEDIES.get((title, "sample_weight")):  # in scikit-learn, they follow X and y
+        text = f"{text}; {weights}"
     if not by_name:
         return text
     return f"{text}; give {'the others' if by_position else 'each'} by name: {', '.join(by_name)}"

@@ -30,7 +30,7 @@ def rows(n=200):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", [int, float, bool, str])
+@pytest.mark.parametrize("kind", [int, np.uint8, float, bool, str])
 def test_labels_of_any_type_are_scored_and_predicted(kind):
     features, positive = rows()
     labels = positive.astype(kind)

@@ -146,6 +146,15 @@ def test_a_mechanism_whose_noise_cannot_be_undone_gives_no_probabilities(mechani
     assert len(model.decision_function(features)) == 50
 
 
+def test_masked_counts_do_not_inflate_a_class_that_most_clusters_lack():
+    """Labels cannot be drawn from a negative count, so the released ones have too many of such a class."""
+    features, _ = rows(20_000)
+    labels = 1 * (np.arange(20_000) % 100 == 0)
+    model = LabelDPClassifier(mechanism="masked_counts", cluster_size=50, random_state=0).fit(features, labels)
+    assert model.labels_.mean() > 1.4 * labels.mean()
+    assert share_ratio(model, features, labels) == pytest.approx(1, abs=0.4)  # three standard deviations
+
+
 def test_a_classifier_that_needs_all_rows_is_kept_but_gives_no_probabilities():
     model = fitted(KNeighborsClassifier(190), count=200)
     assert len(model.predict(rows(5)[0])) == 5
@@ -181,6 +190,8 @@ def test_with_groups_the_features_can_be_anything_that_the_estimator_reads(form)
     features, labels = rows(6000)
     groups = features[:, 0].argsort().argsort() // 50
     model = LabelDPClassifier(inner, flip=0.05, random_state=0).fit(convert(features), labels, groups=groups)
+    with pytest.raises((TypeError, ValueError), match="give groups= to fit"):
+        model.fit(convert(features), labels)
     new, new_labels = rows(10_000, seed=1)
     assert share_ratio(model, convert(new), new_labels) == pytest.approx(1, abs=0.25)
     check_consistency(pickle.loads(pickle.dumps(model)), convert(new[:200]))
