@@ -50,7 +50,7 @@ EXCEPTIONS = {
         ("accounting.ledger.history.History", "fresh=", ANYONE),
         ("api.accountant.Accountant", "fresh= n_jobs=", ANYONE),
         ("api.release_checks._about_copies", "peers=", "LabelDPClassifier()"),
-        ("api.estimator.", "dtype= sparse_output=", "LabelDPClassifier()"),
+        ("api.classifier_input.", "dtype= groups=", "LabelDPClassifier()"),
         ("api.class_values._check_labels", "keep_default_na=", ANYONE),
         ("api.new_rows._refuse_lost_categories", "keep_default_na=", ANYONE),
         ("api.optional.node_arguments._by_number", "key=", "run_nodes()"),
