@@ -141,9 +141,13 @@ class DataArguments:
             return None
         features = without_left_out(self.X, resolved, label=self.label)
         with renaming_field({} if self.label is None else {"X": "data", "y": "label", "X, y": "data"}):
-            keep = kept_in(features, resolved)
             return user_tables.from_arrays(
-                features, self.y, classes=_names(classes), label=self.label or "y", keep=keep
+                features,
+                self.y,
+                classes=_names(classes),
+                label=self.label or "y",
+                keep=kept_in(features, resolved),
+                leave_out_unlabelled=UNLABELLED_ROWS in resolved.config.data.leave_out,
             )
 
 
@@ -186,12 +190,12 @@ def left_out_of(features: Any, resolved: Resolved, *, label: str | None = None) 
     left_out: set[str] = set()
     for name in resolved.config.data.leave_out:
         try:
-            if not names:
+            if not names and name != UNLABELLED_ROWS:
                 problem = f"{name!r} given, but an array has no names of columns; give a data frame"
                 raise ConfigurationError(problem, field="data.leave_out")
             left_out |= columns_named([name], header, "data.leave_out")
         except ConfigurationError as exc:
-            if resolved.entry.releases and name not in (HIDDEN_ROWS, UNLABELLED_ROWS):
+            if resolved.entry.releases and name != HIDDEN_ROWS:
                 raise
             warn_caller([f"data.leave_out has no effect: {exc.message}"], UserWarning)
     if left_out and left_out.issuperset(map(str, names)):

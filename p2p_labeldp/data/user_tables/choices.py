@@ -15,7 +15,7 @@ from p2p_labeldp.data.user_tables.printed_names import short_forms, texts_named
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.plain_values import classes_in
-from p2p_labeldp.user_io.remedies import Wording
+from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import unescaped, without_invisible
 
 READ = "data.read"
@@ -140,7 +140,10 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
 
     Only the screen gets their number: a filter on the label column hides the rows of one class.
     """
-    if not rows.hidden_rows or (HIDDEN_ROWS in choices.keep and HIDDEN_ROWS not in choices.leave_out):
+    are_kept = HIDDEN_ROWS in choices.keep and HIDDEN_ROWS not in choices.leave_out
+    if rows.may_hide_cells:
+        return rows, [about_unseen_cells(are_kept=are_kept)]
+    if not rows.hidden_rows or are_kept:
         return rows, []
     leave_out = ("--leave-out", HIDDEN_ROWS)
     keep = ("--keep", HIDDEN_ROWS)
@@ -157,6 +160,18 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
         text=hides + ask, saved="the workbook has hidden rows" + ask, answer=leave_out, open=True, kind="hidden"
     )
     return rows.visible(), [question]
+
+
+def about_unseen_cells(*, are_kept: bool) -> Finding:
+    """Returns the finding on a workbook that does not show what it hides. No option can leave such cells out."""
+    text = "hidden rows and columns cannot be found in this workbook, so they are used like all others"
+    if are_kept:
+        return Finding(text=text, kind="hidden")
+    advice = remedy(
+        f"; save it anew as .xlsx, or add {quoted(['--keep', HIDDEN_ROWS])} if all its cells may be used",
+        python=f"; save it anew as .xlsx, or name {HIDDEN_ROWS!r} in data.keep if all its cells may be used",
+    )
+    return Finding(text=text + advice, saved=text, kind="hidden", stops_release=True)
 
 
 def column_choices(read: Iterable[str], rows: Rows, *, absent: bool = False) -> dict[str, ColumnChoice]:

@@ -131,9 +131,9 @@ def advice_to_keep(names: Sequence[str]) -> list[str]:
 
 
 def unlabelled_warnings(findings: Iterable[Finding]) -> list[str]:
-    """Returns a warning for a Python caller if rows have no label, because a whole class can be lost in this way."""
-    notes = [for_python(one.wording) for one in findings if one.kind == "no label"]
-    return ["; ".join([*notes, LOST_BY_PANDAS])] if notes else []
+    """Returns a warning for a Python caller if the rows without a label can be a whole class."""
+    doubts = {one.kind: one for one in findings if one.kind in ("no label", "lost class") and one.reads_labels}
+    return [for_python(doubts[kind].wording) for kind in ("lost class", "no label") if kind in doubts][:1]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

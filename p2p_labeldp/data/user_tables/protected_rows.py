@@ -35,14 +35,19 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     NumberColumn,
 )
 from p2p_labeldp.data.user_tables.columns.dates import same_dates
-from p2p_labeldp.data.user_tables.columns.label_column import FIELD, MAX_MISSING, checked_name, labelled_rows
+from p2p_labeldp.data.user_tables.columns.label_column import (
+    FIELD,
+    MAX_MISSING,
+    checked_name,
+    labelled_rows,
+    places_among,
+)
 from p2p_labeldp.data.user_tables.columns.number_columns import like_an_identifier
 from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.data.user_tables.disclosure import repeated_people
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, about_several_rows, quoted, saved_notes
-from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import UserTable, look_at
 from p2p_labeldp.data.user_tables.table_reading import TableReading
@@ -210,4 +215,4 @@ def label_places(rows: Rows, reading: TableReading, *, choices: Choices) -> npt.
     choice = _label_choice(rows, name, choices)
     meant = {normalised(text): label for text, label in choice.texts.items()}
     texts = [meant.get(normalised(text), text) for text in rows.column(name).texts]
-    return np.array(class_places(texts, reading.classes), dtype=np.int64)
+    return np.array(places_among(texts, reading.classes), dtype=np.int64)

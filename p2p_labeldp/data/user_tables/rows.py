@@ -28,6 +28,7 @@ class Rows:
         lines: Line on which each row ends, counted from 1 at the top of the file; None if there is no file.
         hidden_rows: Indices of the rows that a workbook hides, by hand or by a filter.
         hidden_columns: Names of the columns that a workbook hides.
+        may_hide_cells: Whether the file is a workbook of which it cannot be found out what it hides.
         value_labels: By column, the number behind each text that a statistics file shows in its place.
         unnamed_columns: Number of columns at the start that have no name in the file.
         frame_names: By column, its name in a data frame that pandas reads from the file, if that is known.
@@ -44,6 +45,7 @@ class Rows:
     lines: Sequence[int] | None = None
     hidden_rows: Sequence[int] = ()
     hidden_columns: tuple[str, ...] = ()
+    may_hide_cells: bool = False
     value_labels: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
     unnamed_columns: int = 0
     frame_names: Mapping[str, str] = field(default_factory=dict)

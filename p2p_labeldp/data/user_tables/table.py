@@ -26,7 +26,7 @@ from p2p_labeldp.data.user_tables.choices import (
     column_choices,
     kept_by_name,
 )
-from p2p_labeldp.data.user_tables.columns import feature_columns, label_column
+from p2p_labeldp.data.user_tables.columns import feature_columns, label_column, missing_codes
 from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
@@ -278,6 +278,7 @@ def from_arrays(
     classes: tuple[str, ...] | None = None,
     label: str = "y",
     keep: tuple[str, ...] = (),
+    leave_out_unlabelled: bool = False,
 ) -> UserTable:
     """Builds a table from arrays as in scikit-learn: X of shape (n, d) and y of shape (n,).
 
@@ -287,6 +288,7 @@ def from_arrays(
         classes: The classes; read from ``labels`` if not given.
         label: Name that the labels had as a column of the data frame.
         keep: As in ``Choices``. The columns of an array are called x0, x1 and so on.
+        leave_out_unlabelled: Whether the caller has confirmed that rows without a label take no part.
 
     Raises:
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
@@ -303,13 +305,14 @@ def from_arrays(
     shape = table.shape if rows is None else (len(features), len(rows.names))  # type: ignore[arg-type]  # a frame
     if len(shape) != 2 or 0 in shape or shape[0] != len(cells):
         raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")
+    lost = [] if leave_out_unlabelled else label_column.about_lost_class(cells, name=label, classes=classes)
     with renaming_field({FIELD: "X", READ: "X", label_column.FIELD: "y", label_column.CLASSES: "y"}):
         if rows is not None:
             label = unique([*rows.names, label])[0][-1]  # a feature can be called y
             labelled_table = replace(rows, names=[*rows.names, label], columns=[*rows.columns, Cells.of(cells)])
             label_column.refuse_row_as_names(labelled_table, label=label)
             choices = Choices(classes=classes, decimal=".", keep=keep)
-            notes = second_header.about_frame(labelled_table)
+            notes = [*second_header.about_frame(labelled_table), *lost]
             result = _examine(rows, Cells.of(cells), label=label, choices=choices, notes=notes)
             unused_readings.warn(choices, rows, result.columns, result.findings, result.table)
             return _require_settled_table(result)
@@ -320,7 +323,8 @@ def from_arrays(
     labelled = np.ascontiguousarray(table[has_label])
     names = tuple(f"x{i}" for i in range(table.shape[1]))
     kept = release_questions.kept_names(keep, names)
-    findings = [*findings, *disclosure_warnings.repeats_in_array(labelled, names, kept=kept)]
+    findings += [*lost, *missing_codes.in_array(labelled, names, kept=kept, python="data.keep")]
+    findings += disclosure_warnings.repeats_in_array(labelled, names, kept=kept)
     return UserTable(
         features=labelled,
         labels=indices[has_label].astype(np.uint8),

@@ -15,7 +15,8 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES, NONE_IS_COMMON
 from p2p_labeldp.data.user_tables.columns.column_readings import missing_texts
-from p2p_labeldp.data.user_tables.columns.feature_columns import MAX_MISSING
+from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING
+from p2p_labeldp.data.user_tables.columns.missing_codes import MISSING_CODE
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
@@ -31,7 +32,7 @@ def warn(
     choices: Choices,
     rows: Rows,
     columns: Iterable[ColumnSummary],
-    findings: Iterable[Finding],
+    findings: Sequence[Finding],
     table: UserTable | None = None,
 ) -> None:
     """Warns of each option that did not change how ``rows`` were read, as ``columns`` describe that.
@@ -43,6 +44,7 @@ def warn(
     about_read = _about_read(choices.read, rows, summaries)
     about_numbers = dict(_about_kept_numbers(choices, rows, summaries))
     answered = release_questions.columns_in_question(table) if table and about_numbers else set()
+    answered |= {str(finding.column) for finding in findings if finding.kind == MISSING_CODE}
     about_codes = [text for name, text in about_numbers.items() if name not in answered]
     warn_caller([*about_read, *_about_keep(choices, rows, summaries), *about_codes], UserWarning)
 

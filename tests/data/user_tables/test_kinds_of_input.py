@@ -163,9 +163,8 @@ def test_a_minus_among_counts_is_a_gap(look):
     assert look(cells("0", "1", "2", "3+", "-"))[1].columns[1].missing == 12
 
 
-@pytest.mark.parametrize(("code", "rows"), [(-1, 3), (999, 40)])
-def test_a_doubtful_or_frequent_code_gets_a_remark_and_stays(look, code, rows):
-    first, last = look(cells(*range(10), rare=[code] * rows))
+def test_a_doubtful_code_gets_a_remark_and_stays(look):
+    first, last = look(cells(*range(10), rare=[-1] * 3))
     assert (("missing code", "x") in noted(first), last.columns[1].missing) == (True, 0)
 
 

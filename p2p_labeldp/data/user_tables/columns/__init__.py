@@ -2,8 +2,8 @@
 
 - ``feature_columns`` and ``label_column``: make these decisions; ``decisions``: their input and result
 - ``identifier_columns``: finds the columns that only number the rows
-- ``number_columns`` finds the numbers that mean "missing", such as 999; ``number_formats`` parses numbers, and
-  ``decimal_signs`` tells 1.5 from 1,5
+- ``number_columns`` reads numbers, and ``missing_codes`` finds those that mean "missing", such as 999;
+  ``number_formats`` parses them, and ``decimal_signs`` tells 1.5 from 1,5
 - ``scales`` reads the named steps of a scale, and ``refusals`` knows the texts that say "no value"
 - ``category_columns`` reads categories, and ``spellings`` finds those that mean the same; ``common_values`` chooses
   among too many, and ``replacements`` keeps the rare ones out of the user's replacements

@@ -17,6 +17,7 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.user_io.wording import counted
 
 Mask: TypeAlias = npt.NDArray[np.bool_]
+MAX_MISSING = 0.3
 
 
 @dataclass(slots=True, kw_only=True)
@@ -37,7 +38,8 @@ class Column:
 
     ``decimal`` is its decimal sign; empty if that differs from text to text. ``choice`` has its ``--read`` options, and
     ``keep`` says whether ``--keep`` names it. ``has_label`` is false for a learner's table. ``is_asked_for`` says that
-    the user wants it even if it has many values; by default, ``keep`` says so.
+    the user wants it even if it has many values; by default, ``keep`` says so. ``is_named`` says that ``--keep`` has
+    its whole name, and not only a pattern.
     """
 
     def __init__(
@@ -51,6 +53,7 @@ class Column:
         keep: bool,
         has_label: bool = True,
         is_asked_for: bool = False,
+        is_named: bool = False,
     ) -> None:
         self.name = name
         self.cells = cells
@@ -63,6 +66,9 @@ class Column:
         self.counts = cells.counts()
         self.present: Mask = ~missing_texts(cells, choice.texts)
         self.missing = len(cells) - int(self.counts[self.present].sum())
+        self.has_many_gaps = self.missing > MAX_MISSING * len(cells)
+        # A column with many gaps needs --keep before its values are examined, so there it answers nothing about them.
+        self.is_confirmed = is_named and not self.has_many_gaps
 
     def rows_of_texts(self) -> Counter[str]:
         """Counts the rows of each value, after the user's replacements."""

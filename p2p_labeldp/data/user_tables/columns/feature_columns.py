@@ -16,13 +16,13 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
+from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named, kept_by_name
 from p2p_labeldp.data.user_tables.columns import digit_lists, list_columns
 from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT, GROUP_THE_VALUES, category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
-from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
+from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING, Column, Decision
 from p2p_labeldp.data.user_tables.columns.digit_lists import CellMeaning
 from p2p_labeldp.data.user_tables.columns.kept_columns import kept_column
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
@@ -42,7 +42,6 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
 from p2p_labeldp.user_io.remedies import Wording, joined, remedy
 
-MAX_MISSING = 0.3
 _MOST_NAMED = 20  # columns that one question names
 _MOST_REASONS = 5  # columns for which an error says why they were left out
 _ANYWHERE = re.compile(rf"_*index_level_\d+_*|__null_dask_index__|Unnamed: 0(\D.*)?|{ROW_NAMES}|row\.?names")
@@ -92,6 +91,7 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     """
     left_out = columns_named(choices.leave_out, rows, "data.leave_out")
     kept = columns_named(choices.keep, rows, "data.keep")
+    named = kept_by_name(choices, rows)
     choice_of_column = column_choices(choices.read, rows, absent=part)
     candidates = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
     asked_for = kept | {name for name, choice in choice_of_column.items() if choice.kind == "category"}
@@ -122,6 +122,7 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
             keep=name in kept,
             has_label=bool(label),
             is_asked_for=name in asked_for,
+            is_named=name in named,
         )
         if name in left_out:
             result.summaries.append(column.summary("left out", why="as asked"))
@@ -215,7 +216,7 @@ def _decide_by_content(column: Column, *, digits: CellMeaning | None) -> Decisio
     if column.present.sum() == 1 and not column.missing:
         return column.left_out("it never changes")
     is_list_of_answers = not column.has_label and is_short(len(column.cells))  # a question can have fewer than another
-    if column.missing > MAX_MISSING * len(column.cells) and not (column.keep or is_list_of_answers):
+    if column.has_many_gaps and not (column.keep or is_list_of_answers):
         return _unless_personal(column, _mostly_empty_column(column, digits=digits))
     if column.choice.kind == "category":
         return category_column(column)

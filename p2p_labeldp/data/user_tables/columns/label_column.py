@@ -3,6 +3,10 @@
 Unless the user gives the classes, they are read from the column, which makes public that they occur. Spellings that
 differ in case, spaces or a full stop are one class. The user is asked about a rare class that looks mistyped, because
 every further class needs more noise for all labels.
+
+The name of a class with very few rows says that one of these people has it, so it stops a private release. A run saves
+its options, so an answer must not contain that name either. Nor may it remove the rows, because it is public who takes
+part. The answer names the other classes and ``OTHER``, which stands for every label that is not named.
 """
 
 from __future__ import annotations
@@ -10,29 +14,40 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.class_lists import HOW_TO_NAME_A_COMMA
+from p2p_labeldp.data.class_lists import HOW_TO_NAME_A_COMMA, as_list
 from p2p_labeldp.data.labels import MAX_CLASSES, RATINGS_RECIPE, LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import ColumnChoice, check_column
+from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS, ColumnChoice, check_column
 from p2p_labeldp.data.user_tables.columns import spellings
-from p2p_labeldp.data.user_tables.columns.column_readings import MISSING
+from p2p_labeldp.data.user_tables.columns.column_readings import MISSING, OTHER
 from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
 from p2p_labeldp.data.user_tables.files.header_evidence import evidence_of
 from p2p_labeldp.data.user_tables.files.table_layout import NO_HEADER, SAMPLE
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short, table_error
+from p2p_labeldp.data.user_tables.findings import (
+    LOST_BY_PANDAS,
+    Finding,
+    UnsettledTable,
+    quoted,
+    saved_notes,
+    short,
+    table_error,
+)
 from p2p_labeldp.data.user_tables.printed_names import class_places, short_forms
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.user_io.remedies import Wording, remedy
+from p2p_labeldp.user_io.wording import counted
 
 MAX_MISSING = 0.3
 MAX_READ = 20  # classes read from a column; more are a measurement, or must be given
 FEW = 10  # with three or more classes, a class with fewer rows gets a note
+MIN_NAMED = 5  # a class with fewer rows is named in a release only if the user names it
+_MOST_LISTED = 5  # labels in one sentence
 FIELD = "data.label"
 CLASSES = "data.classes"
 CLASSES_OPTION = Wording("--classes", python="classes=")
@@ -162,8 +177,12 @@ def examine(
         return Labels(indices=np.full(len(cells), -1), space=None, missing=missing, findings=findings)
     place_of_text = dict(zip(counts, class_places(counts, space.classes), strict=True))
     unknown = sorted(text for text in counts if place_of_text[text] < 0)
+    if unknown and OTHER in space.classes:
+        findings.append(questions.as_other(unknown))
+        place_of_text |= dict.fromkeys(unknown, space.classes.index(OTHER))
+        unknown = []
     if unknown:
-        findings.append(questions.unknown(unknown, space.classes))
+        findings.append(questions.unknown({text: counts[text] for text in unknown}, space.classes))
     places = [place_of_text.get(text, -1) for text in meant]
     indices = np.array(places, dtype=np.int64)[cells.codes]
     return Labels(indices=indices, space=None if unknown else space, missing=missing, findings=findings)
@@ -173,6 +192,29 @@ def labelled_rows(cells: Cells, *, classes: tuple[str, ...] | None, choice: Colu
     """Returns the indices of the rows that have a label, whether or not it is one of the classes."""
     gaps = np.array([_is_gap(choice.texts.get(text, text), classes) for text in cells.texts], dtype=np.bool_)
     return np.flatnonzero(~gaps[cells.codes])
+
+
+def about_lost_class(cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None) -> list[Finding]:
+    """Returns the question about a caller's labels if some are missing.
+
+    In a file, a class such as None can be told from an empty cell. In a data frame it is already lost. Its rows would
+    take no part, and since it is public who does, that would reveal the label of each of them.
+    """
+    gaps = {text: rows for text, rows in Counter(cells).items() if _is_gap(text, classes)}
+    if not gaps:
+        return []
+    word = min(filter(str.isalpha, gaps), default=None)
+    cause = LOST_BY_PANDAS if word is None else f"{word!r} is read as no label, unless " + CLASSES_OPTION + " names it"
+    text = f"{counted(sum(gaps.values()), 'row')} without a label in {name!r} can be a lost class: " + cause
+    text += f"; if labels are really missing, remove these rows, or name {UNLABELLED_ROWS!r} in data.leave_out"
+    return [Finding(text=text, column=name, reads_labels=True, field=FIELD, kind="lost class", stops_release=True)]
+
+
+def places_among(texts: Sequence[str], classes: tuple[str, ...]) -> list[int]:
+    """Like ``class_places``, but a label that is not named has the class ``OTHER``, if that is one of the classes."""
+    other = classes.index(OTHER) if OTHER in classes else -1
+    places = zip(texts, class_places(texts, classes), strict=True)
+    return [other if place < 0 and not _is_gap(text, classes) else place for text, place in places]
 
 
 def _is_gap(text: str, classes: tuple[str, ...] | None) -> bool:
@@ -201,12 +243,36 @@ class _Questions:
         """Returns a note or question that depends on single labels."""
         return Finding(text=text, column=self.name, answer=answer, open=open, reads_labels=True, field=field, kind=kind)
 
-    def unknown(self, texts: list[str], classes: Sequence[str]) -> Finding:
-        """Returns a question about labels that are not among the given classes."""
-        text = f"{texts[0][:40]!r} in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
-        if "," in texts[0]:
+    def unknown(self, counts: dict[str, int], classes: Sequence[str]) -> Finding:
+        """Returns a question about labels that are not among the given classes. ``counts`` has their rows."""
+        label = next((text for text in counts if counts[text] >= MIN_NAMED), min(counts))
+        text = f"{label[:40]!r} in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
+        answer = self.read(label, "")
+        if counts[label] < MIN_NAMED:
+            answer = _with_other(classes)
+            text += remedy(f"; or count it as {OTHER} with {quoted(answer)}")
+        if "," in label:
             text += remedy(f"; in --classes, {HOW_TO_NAME_A_COMMA}")
-        return self.note("unknown class", text, *self.read(texts[0], ""), open=True, field=CLASSES)
+        return self.note("unknown class", text, *answer, open=True, field=CLASSES)
+
+    def as_other(self, texts: Sequence[str]) -> Finding:
+        """Returns a note on the labels that count as ``OTHER``, among which the user would see a forgotten class."""
+        verb = "count" if texts[1:] else "counts"
+        return self.note("other class", f"in {self.name!r}, {_listed(texts)} {verb} as the class {OTHER}")
+
+    def too_rare(self, counts: dict[str, int], common: Sequence[str]) -> Finding:
+        """Returns the question about classes whose names would be about a few people. ``counts`` has their rows."""
+        label, *more = counts
+        subject = f"labels {_listed(list(counts))} have fewer than {MIN_NAMED} rows each"
+        text = subject if more else f"label {label!r} has only {self.how_often(label, counts[label])}"
+        answer = _with_other(common) if common else ()
+        it = "them" if more else "it"
+        text += ", and the names of classes are public" + remedy(f"; {quoted(answer)} hides {it}" if answer else "")
+        text += f"; you can merge {it} with another class in the table, or name all classes with " + CLASSES_OPTION
+        return replace(self.note("rare class", text, *answer, field=CLASSES), stops_release=True)
+
+    def how_often(self, text: str, rows: int) -> str:
+        return f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
 
     def one_or_two(self, text: str, other: str) -> Finding:
         """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
@@ -227,11 +293,19 @@ class _Questions:
 
     def rare(self, text: str, rows: int) -> Finding:
         """Returns a note that a class has few rows, with the options that merge or remove it."""
-        often = f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
         merge = quoted(self.read(text, "OTHER"))
         drop = quoted(self.read(text, ""))
-        cost = f"label {text!r} has {often}: every further class needs more noise for all labels"
+        cost = f"label {text!r} has {self.how_often(text, rows)}: every further class needs more noise for all labels"
         return self.note("rare class", cost + remedy(f"; {merge} merges it into class OTHER, {drop} leaves it out"))
+
+
+def _with_other(classes: Sequence[str]) -> tuple[str, str]:
+    return "--classes", as_list(dict.fromkeys([*classes, OTHER]))
+
+
+def _listed(texts: Sequence[str]) -> str:
+    more = f" and {len(texts) - _MOST_LISTED:,} more" if texts[_MOST_LISTED:] else ""
+    return ", ".join(repr(short(text, 40)) for text in texts[:_MOST_LISTED]) + more
 
 
 def _label_space_of(classes: tuple[str, ...]) -> LabelSpace:
@@ -272,10 +346,16 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     typos = {} if numeric else {**dict(spellings.mistyped(by_class)), **words}
     unsettled = [text for text in typos if text not in questions.replacements]
     findings += [questions.mistyped(text, typos[text], by_class[text]) for text in unsettled]
+    named = {normalised(text) for text in (OTHER, *questions.replacements.values())}  # by the user
+    too_rare = {one: rows for one, rows in by_class.items() if rows < MIN_NAMED and normalised(one) not in named}
     if len(classes) - len(typos) > 2:
-        findings += [questions.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in typos]
-    if any(finding.open for finding in findings):
+        few = [one for one, rows in by_class.items() if rows < FEW and one not in typos and one not in too_rare]
+        findings += [questions.rare(one, by_class[one]) for one in few]
+    if any(finding.open for finding in findings):  # their answers can change the classes
         return None, findings
+    if too_rare:
+        hidden = set(map(normalised, too_rare))
+        findings.append(questions.too_rare(too_rare, [one for one in classes if normalised(one) not in hidden]))
     listed = ", ".join(short(one, 40) for one in classes)
     public = f"classes {listed}: taken from column {name!r}, so it is public that they occur"
     public += remedy("; to avoid this, name them with " + CLASSES_OPTION)

@@ -1,4 +1,4 @@
-"""Reads numeric columns, including cells with units, censored values such as <0.3, and codes for missing values.
+"""Reads numeric columns, including cells with units and censored values such as <0.3.
 
 A *reading* is the fitted encoder that turns the cells of a column into features. ``number_column`` decides on a
 reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_notes``.
@@ -13,6 +13,7 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.data.user_tables.choices import READ
+from p2p_labeldp.data.user_tables.columns import missing_codes
 from p2p_labeldp.data.user_tables.columns.category_columns import MOST_TEXTS, category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import UNKNOWN, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
@@ -32,16 +33,8 @@ _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
 MAX_CODES = 20  # different texts, up to which such names are categories
 DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
 MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
-_COMMON = 0.3  # fraction of the rows above which a string or missing-value code counts as common
-_REPEATED = [float(sign + digit * length) for sign in "+-" for digit in "9876" for length in range(2, 9)]
-CODES = (*_REPEATED, 99.9, 999.9, 9999.9, 99.99, 999.99, -99.9, -999.9, -9.0, -8.0, -7.0, -1.0)
-_CODES = np.array(CODES)
-NEIGHBOURS = 3.0
-"""Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
-FAR = 3.0
-"""Factor by which a positive code must exceed all ordinary values. For a negative code, none may be negative."""
+_COMMON = 0.3  # fraction of the rows above which a string counts as common
 _TRIED_ROWS = 200  # among so many, a column in which half the values are numbers all but certainly shows one
-MIN_VALUES = 5  # with fewer other values, the column itself probably consists of category codes
 
 
 def number_column(column: Column) -> Decision | None:
@@ -118,7 +111,7 @@ def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
     if reading.range and outside.any():
         text = f"{name!r}: {values[outside][0]:.15g} is far outside {reading.range[0]:.6g} to {reading.range[1]:.6g}"
         return [*notes, column.note(f"{text}, the known range: {column.places(outside)}", kind="outside")]
-    return [*notes, *_notes_on_codes(column, reading, values)]
+    return [*notes, *missing_codes.in_column(column, reading, values)]
 
 
 def _with_steps(column: Column, reading: NumberColumn, steps: dict[str, float]) -> tuple[NumberColumn, list[Finding]]:
@@ -313,40 +306,3 @@ def _dates(column: Column, values: Floats) -> list[Finding]:
     note = f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}"
     hint = remedy(f"; {quoted(['--leave-out', column.name])} removes them")
     return [column.note(f"{note}; they are read as a number of days" + hint, kind="dates")]
-
-
-def missing_codes(values: Floats) -> list[float]:
-    """Returns those of the finite values of a column that look like codes for a missing number, such as 999."""
-    values = np.unique(values)
-    suspects: list[float] = []
-    for code in _CODES[np.searchsorted(values, _CODES) < np.searchsorted(values, _CODES, "right")].tolist():
-        beside = values[np.abs(values - code) <= (NEIGHBOURS if abs(code) >= 99 and code == round(code) else 0)]
-        others = values[~np.isin(values, [*beside, *CODES])]
-        if len(others) < MIN_VALUES:
-            continue
-        far = code > FAR * max(abs(others[0]), abs(others[-1])) if code > 0 else others[0] >= 0
-        if far:
-            suspects += [float(value) for value in beside if value not in suspects]
-    return suspects
-
-
-def _notes_on_codes(column: Column, reading: NumberColumn, values: Floats) -> list[Finding]:
-    """Returns a note for each value, such as 999, that may be a code for a missing value."""
-    known = values[np.isfinite(values)]
-    findings = []
-    code_numbers = missing_codes(known)
-    has_round_number = any(value % 100 == 0 for value in code_numbers)  # 100 is an answer, so 99 beside it can be one
-    for value in code_numbers:
-        codes = [i for i in np.flatnonzero(values == value).tolist() if column.cells.texts[i] not in reading.texts]
-        if not codes:
-            continue
-        other_values = known[~np.isin(known, code_numbers)] + 0.0
-        text = min(column.cells.texts[code] for code in codes)
-        # -1 and 88 are often real values. A code in many rows says something, and the column would be lost with it.
-        is_rare = column.counts[codes].sum() <= _COMMON * len(column.cells)
-        is_certain = (abs(value) > 90 or value == -9) and is_rare and not has_round_number
-        usual_range = f"{other_values.min():.15g} to {other_values.max():.15g}"
-        evidence = f"{text} in {column.how_often(codes)}, all others are {usual_range}"
-        question = f"{column.name!r}: {evidence}; a code for missing?" + remedy(f" Then {column.say_read(f'{text}=')}")
-        findings.append(column.note(question, *(column.read_as(f"{text}=") if is_certain else ()), kind="missing code"))
-    return findings

@@ -22,6 +22,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
 from p2p_labeldp.data.user_tables.column_description import quote_list
+from p2p_labeldp.data.user_tables.columns import missing_codes
 from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, label_like_columns, published_cells
@@ -156,6 +157,7 @@ def of_arrays(
             problem = revealed and f"{name!r} alone reveals {revealed}: {disclosure_warnings.UNPROTECTED}"
         if problem:
             findings.append(replace(question_about([name], problem, kept=kept, python="keep"), reads_labels=True))
+    findings += missing_codes.in_array(features, names, kept=kept, python="keep")
     if repeats:
         findings += disclosure_warnings.repeats_in_array(features, names, kept=kept, python="keep")
     return findings

@@ -27,10 +27,7 @@ if TYPE_CHECKING:
     from python_calamine import CalamineSheet, CalamineWorkbook
 
 _PART = 500  # rows that are converted at once
-_UNCHECKED = (
-    "if rows or columns are hidden, they are read too, and a cell that shows 35% is 0.35; to have both found, save the"
-    " workbook anew as .xlsx"
-)
+_FRACTIONS = "a cell that shows 35% is read as 0.35; to have it read as 35, save the workbook anew as .xlsx"
 _FREE_CELLS = 4_000_000  # area up to which a sheet may be almost empty; each cell of it takes 32 bytes
 _SPARSE = 100  # largest ratio of a larger area to its cells with a value
 
@@ -130,12 +127,12 @@ def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequen
     table = table_of(_parts(sheet, (survey or Survey()).percent, first, notes), header, separator="", classes=classes)
     hidden = hidden_in(content.data, sheet.name, height=height, width=width)
     notes += table.notes
-    if hidden is None or survey is None:
-        notes.append(_UNCHECKED)
+    if survey is None:
+        notes.append(_FRACTIONS)
     rows = Rows(names=table.names, columns=table.columns, lines=table.lines.tolist(), separator="", notes=notes)
     rows = replace(rows, unnamed_columns=table.unnamed_columns(header), frame_names=table.frame_names(header))
     if hidden is None:
-        return rows
+        return replace(rows, may_hide_cells=True)
     return replace(
         rows,
         hidden_rows=np.flatnonzero(hidden.rows[table.lines - 1]).tolist(),

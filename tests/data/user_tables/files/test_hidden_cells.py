@@ -12,7 +12,8 @@ from support.inputs.workbooks import hiding
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, UnsettledTable
-from p2p_labeldp.data.user_tables.files import hidden_cells, workbooks
+from p2p_labeldp.data.user_tables.disclosure import release_questions
+from p2p_labeldp.data.user_tables.files import hidden_cells
 from p2p_labeldp.errors import ConfigurationError
 
 ROWS = [
@@ -73,9 +74,13 @@ def test_a_workbook_that_hides_all_rows_is_refused(tmp_path):
         loaded(hiding(tmp_path / "t.xlsx", ROWS, rows=range(1, 61)))
 
 
-def test_the_user_is_told_if_hidden_cells_cannot_be_found(tmp_path):
+def test_a_release_stops_if_hidden_cells_cannot_be_found(tmp_path):
     path = hiding(tmp_path / "t.xlsx", ROWS, rows=[2], how='hidden="1" hidden="1"')
-    assert user_tables.read(path).notes[-1] == workbooks._UNCHECKED
+    for choices in ({}, {"leave_out": ("hidden rows",)}):  # what cannot be found cannot be left out
+        with pytest.raises(UnsettledTable, match=r"\.xlsx.*--keep .hidden rows."):
+            release_questions.check_table(loaded(path, **choices), seed=None)
+    kept = loaded(path, keep=("hidden rows",))
+    assert [finding.stops_release for finding in kept.findings if finding.kind == "hidden"] == [False]
     assert hidden_cells.hidden_in(b"\xd0\xcf\x11\xe0", "Data", height=2, width=2) is None
 
 
