@@ -62,7 +62,7 @@ def _examine(options: LookOptions) -> tuple[Look, str | None]:
     found, answered = ready_command.previewed(found, choices)
     if answered is None:
         return found, None
-    ready = found.table if answered == choices else found.again(answered).table
+    ready = found.table
     assert ready is not None  # no question is open
     settings, notes = _for_cluster_size(ready)
     notes += _about_replaced_texts(ready)
@@ -155,6 +155,8 @@ def sections(
     """Returns the answer for the terminal: columns, remarks, open questions and the next step."""
     most = None if verbose else MOST
     size = f"{short(file, 80)}: {len(found.rows):,} rows, {len(found.columns)} columns. The file is not changed."
+    if found.label is not None and any(finding.answer for finding in found.findings):
+        size += " Its columns are shown with the answers that are suggested below."
     known = [finding for finding in found.findings if not finding.open]
     questions = _listed(found.questions, most)
     sentence, next_command = next_step(file, found, continued, choices)

@@ -19,6 +19,8 @@ SEVERAL_ROWS = "the guarantee is for one row, and weaker for a person with sever
 """End of the warning about several rows of one person. Saved results are searched for it, so it must not change."""
 KEPT_AS_ASKED = "kept as the owner of the table asked, whatever that reveals"
 """End of the note on kept columns. Saved results are searched for it too."""
+AS_ASKED = "as asked"
+"""Why a column is left out if ``--leave-out`` names it."""
 MOST_WORDS = 8  # categories that a summary names
 ROUTINE = (
     *("category", "codes", "dates", "decimal sign", "fractions", "gaps", "left out", "limit", "lists"),

@@ -8,10 +8,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from p2p_labeldp.data import class_lists
-from p2p_labeldp.data.user_tables.choices import Choices
+from p2p_labeldp.data.user_tables.choices import Choices, kept_by_name
 from p2p_labeldp.data.user_tables.disclosure import release_questions
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import EQUAL_ROWS
-from p2p_labeldp.data.user_tables.findings import Finding, quoted
+from p2p_labeldp.data.user_tables.findings import AS_ASKED, Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 from p2p_labeldp.errors import ConfigurationError
 
@@ -26,12 +25,15 @@ def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
         "--keep": [*choices.keep],
         "--read": [*choices.read],
         "--decimal": [choices.decimal or ""],
+        "--classes": [],
     }
     for finding in findings:
         for option, value in zip(finding.answer[::2], finding.answer[1::2], strict=True):
             option_values.get(option, []).append(value)
     leave_out, keep, read = (tuple(dict.fromkeys(option_values[one])) for one in ("--leave-out", "--keep", "--read"))
-    return replace(choices, leave_out=leave_out, keep=keep, read=read, decimal=option_values["--decimal"][-1] or None)
+    decimal = option_values["--decimal"][-1] or None
+    classes = class_lists.names_in(option_values["--classes"][-1]) if option_values["--classes"] else choices.classes
+    return replace(choices, leave_out=leave_out, keep=keep, read=read, decimal=decimal, classes=classes)
 
 
 def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]) -> tuple[Look, Choices]:
@@ -50,41 +52,57 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
     return look, choices
 
 
-def _before_release(look: Look) -> Look:
-    """Adds what the labels show, and opens the questions that stop a private run."""
-    findings = look.findings if look.table is None else release_questions.of_table(look.table)
+def _before_release(look: Look, own_choices: Choices) -> Look:
+    """Adds what the labels show, and opens the questions that stop a private run.
+
+    Only the user can accept what a column reveals, so a suggested ``--keep``, as for check boxes, does not answer that.
+    """
+    findings: Sequence[Finding] = look.findings
+    if look.table is not None:
+        findings = release_questions.of_table(replace(look.table, kept=kept_by_name(own_choices, look.rows)))
     return replace(look, findings=tuple(replace(one, open=True) if one.stops_release else one for one in findings))
 
 
 def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
-    """Extends the examination of a table (``first``) by the notes and questions that its answers would bring up.
+    """Returns how a table is read with all suggested answers, and these options; None if a question has no answer.
 
-    Also returns options that answer all questions; None if a question has no suggested answer.
+    ``first`` is the result for the user's ``choices``. An answer can change how other columns are read, for example
+    which rows are examined, or which decimal sign they have. So the columns and notes are those of the last pass, which
+    is what the suggested command will do. The earlier passes only add the findings that have been answered.
     """
-    first = _before_release(first)
-    findings = dict.fromkeys(first.findings)
+    passes = [_before_release(first, choices)]
 
     def look_again(more: Choices) -> Look:
-        later = _before_release(first.again(more))
-        findings.update(dict.fromkeys(one for one in later.findings if one.answer))
-        return later
+        passes.append(_before_release(first.again(more), choices))
+        return passes[-1]
 
     try:
-        last, chosen = settled(first, choices, look_again)
+        last, chosen = settled(passes[0], choices, look_again)
     except ConfigurationError as exc:  # for example, the answers leave no column
-        why = f"the suggested answers are not enough: {exc.message}"
-        return replace(first, findings=(*findings, Finding(text=why, reads_labels=True, kind="unsettled"))), None
-    # An answer can change which rows are equal, and which column is the strongest. So only the last pass holds.
-    outdated = {one for one in findings if EQUAL_ROWS in one.text or one.kind == "ranges"} - set(last.findings)
-    findings = {one: None for one in findings if one not in outdated}
-    unread = {None, *(one.column for one in first.questions)}
-    findings.update(dict.fromkeys(one for one in last.findings if one.open or one.reads_labels or one.column in unread))
+        why = Finding(text=f"the suggested answers are not enough: {exc.message}", reads_labels=True, kind="unsettled")
+        shown = _with_history(passes)
+        return replace(shown, findings=(*shown.findings, why)), None
+    shown = _with_history(passes)
     if last.questions:
-        return replace(first, findings=tuple(findings)), None
-    # A later answer can leave out a column that an earlier one has corrected, and `run` would warn of that reading.
-    unused = {word for finding in findings if finding.column in chosen.leave_out for word in finding.answer}
+        return shown, None
+    # A later answer can leave out a column that an earlier one has corrected or kept, and `run` would warn of that.
+    unused = {word for finding in shown.findings if finding.column in chosen.leave_out for word in finding.answer}
     read = tuple(entry for entry in chosen.read if entry in choices.read or entry not in unused)
-    return replace(first, findings=tuple(findings)), replace(chosen, read=read)
+    keep = tuple(name for name in chosen.keep if name in choices.keep or name not in chosen.leave_out)
+    return shown, replace(chosen, read=read, keep=keep)
+
+
+def _with_history(passes: Sequence[Look]) -> Look:
+    """Returns the last pass, with the findings that led to it, and with the reasons for a suggested ``--leave-out``."""
+    *earlier, last = passes
+    suggesting = [finding for look in earlier for finding in look.findings if finding.answer]
+    reasons = {}
+    for look in earlier:
+        for column in look.columns:
+            if column.why != AS_ASKED:
+                reasons[column.name] = column.why or "as suggested below"
+    columns = (replace(one, why=reasons.get(one.name, one.why)) if one.why == AS_ASKED else one for one in last.columns)
+    return replace(last, columns=tuple(columns), findings=tuple(dict.fromkeys([*suggesting, *last.findings])))
 
 
 def ready_command(

@@ -19,7 +19,7 @@ from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING
 from p2p_labeldp.data.user_tables.columns.missing_codes import MISSING_CODE
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.disclosure import release_questions
-from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
+from p2p_labeldp.data.user_tables.findings import AS_ASKED, ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.user_io.remedies import remedy
@@ -56,7 +56,7 @@ def _about_keep(choices: Choices, rows: Rows, summaries: Mapping[str, ColumnSumm
         named = [column for column in summaries.values() if column.name in names]
         has_effect = any(column.kind not in ("label", "left out") for column in named)
         for column in named:
-            is_excepted = has_effect and (column.kind == "label" or column.why == "as asked")  # from a pattern
+            is_excepted = has_effect and (column.kind == "label" or column.why == AS_ASKED)  # from a pattern
             if column.kind == "label" and not is_excepted:
                 yield f"keeping {column.name!r} has no effect, because it is the label, which is never a feature"
             elif column.kind == "left out" and not is_excepted:

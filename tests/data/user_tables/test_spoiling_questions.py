@@ -14,6 +14,7 @@ from p2p_labeldp.data.user_tables import Choices, UnsettledTable, protected_rows
 from p2p_labeldp.data.user_tables.columns import missing_codes
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.errors import ConfigurationError
 
 ROWS = 200
 RARE = "HIV positive"
@@ -147,7 +148,7 @@ def test_missing_labels_in_python_can_be_a_lost_class(label, cause, as_array):
     frame = patients(state=[label] * 40)
     X, y = frame[["age", "bmi"]], frame["state"]
     X = X.to_numpy() if as_array else X
-    with pytest.raises(UnsettledTable, match=f"40 rows without a label.*{cause}"):
+    with pytest.raises(ConfigurationError, match=f"40 rows without a label.*{cause}"):
         simulate(X, y)
     assert simulate(X, y, settings={"data.leave_out": ["rows without a label"]}).result.peers == 128
 

@@ -31,6 +31,7 @@ from p2p_labeldp.data.user_tables.files.header_evidence import is_short
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
 from p2p_labeldp.data.user_tables.findings import (
+    AS_ASKED,
     ColumnSummary,
     Finding,
     UnsettledTable,
@@ -125,7 +126,7 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
             is_named=name in named,
         )
         if name in left_out:
-            result.summaries.append(column.summary("left out", why="as asked"))
+            result.summaries.append(column.summary("left out", why=AS_ASKED))
             continue
         if of_round is not None and (as_begun := kept_column(column, of_round.get(name), decimal=choices.decimal)):
             decision = as_begun
