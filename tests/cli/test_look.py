@@ -36,7 +36,10 @@ def test_json_has_the_same_content(capsys, messy):
     assert main(["look", messy, "--label", "outcome", "--json"]) == 0
     said = json.loads(capsys.readouterr().out)
     assert (said["rows"], [one["kind"] for one in said["columns"]][3]) == (150, "label")
-    assert [one["answer"] for one in said["findings"] if one["open"]] == [["--read", "outcome:il=ill"]]
+    assert [one["answer"] for one in said["findings"] if one["open"]] == [
+        ["--read", "outcome:il=ill"],
+        ["--read", "age:999="],
+    ]
     assert "outcome:il=ill" in said["command"]
 
 

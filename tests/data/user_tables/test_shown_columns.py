@@ -83,6 +83,7 @@ def test_the_command_keeps_check_boxes_unless_they_reveal_the_label(tmp_path, mo
     monkeypatch.chdir(tmp_path)
     random = np.random.default_rng(0)
     is_ill = random.random(ROWS) < 0.5
-    table = pd.DataFrame({"symptoms": ticks(random), "complaints": ticks(random, is_ill), "state": is_ill})
+    boxes = {"symptoms": ticks(random), "complaints": ticks(random, is_ill)}
+    table = pd.DataFrame({"bmi": random.normal(26, 4, ROWS).round(2), **boxes, "state": is_ill})
     _, saved = shown_and_published(table, tmp_path, capsys)
-    assert [column["name"] for column in saved["columns"]] == ["symptoms"]
+    assert [column["name"] for column in saved["columns"]] == ["bmi", "symptoms"]
