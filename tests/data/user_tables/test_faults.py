@@ -251,7 +251,7 @@ def test_a_rare_class_among_numbers_is_named(tmp_path):
 
 
 def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_path):
-    columns = {"crp": lambda i: {3: "pending", 4: 999}.get(i, i % 9), "drug": lambda i: "some" if i % 3 else "none"}
+    columns = {"crp": lambda i: {3: "pending", 4: 999}.get(i, i % 10), "drug": lambda i: "some" if i % 3 else "none"}
     found, choices = ready_command.previewed(looked(tmp_path, columns), Choices())
     assert choices.read == ("crp:pending=", "crp:999=")
     assert "--read crp:999=" in texts(found)

@@ -33,3 +33,17 @@ def test_an_amount_is_not_read_as_missing(tmp_path, text):
 def test_having_a_telephone_identifies_nobody(tmp_path, values, warned):
     notes, _ = preview(tmp_path, "make,PhoneService", product("pqrstu", values))
     assert any("may identify" in note for note in notes) == warned
+
+
+@pytest.mark.parametrize(
+    ("name", "largest", "asked"),
+    [
+        *((name, 90, False) for name in ("phone_calls", "number_vmail_messages", "years at address", "age_at_birth")),
+        *((name, 1990, False) for name in ("birthyear", "Year of birth", "birth_y")),
+        *((name, 19_901_231, True) for name in ("phone", "birth_date", "DateOfBirth", "birthyear_and_day", "SSN")),
+        *((name, 31, True) for name in ("dayOfBirth", "latitude")),
+    ],
+)
+def test_a_count_or_a_year_of_birth_identifies_nobody(tmp_path, name, largest, asked):
+    notes, _ = preview(tmp_path, f"make,{name}", product("pqrstu", [largest, largest - 3, largest - 7]))
+    assert any("may identify" in note for note in notes) == asked

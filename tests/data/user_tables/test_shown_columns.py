@@ -10,12 +10,12 @@ import pytest
 from p2p_labeldp.cli import main
 
 ROWS = 120
-SYMPTOMS = np.array(["cough", "fever", "rash", "pain", "nausea", "chills"])
+SYMPTOMS = np.array(["cough", "fever", "rash", "pain", "nausea"])
 
 
 def ticks(random, is_ill=None):
     """Returns check boxes with many combinations. With ``is_ill``, the first box is ticked by exactly the ill."""
-    ticked = random.random((ROWS, len(SYMPTOMS))) < 0.4
+    ticked = random.random((ROWS, len(SYMPTOMS))) < 0.5
     ticked[:, 0] = ticked[:, 0] if is_ill is None else is_ill
     return [";".join(SYMPTOMS[row]) for row in ticked]
 

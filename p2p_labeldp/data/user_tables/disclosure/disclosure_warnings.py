@@ -99,11 +99,12 @@ def in_table(rows: Rows, found: Features, *, label: str, kept: Collection[str] =
     """Returns what a table may reveal, from its names and features, never its labels. See ``kept_by_name``."""
     used = set(found.source)
     with_contacts = {column.name for column in found.summaries if any(map(is_contact, column.categories or ()))}
+    by_name = {column.name for column in found.summaries if is_named_as_personal(column.name, largest=column.maximum)}
     findings = [
         question_about([name], about_personal(name), kept=kept)
         for name in rows.names
         if name != label and name in used
-        if name in with_contacts or (is_named_as_personal(name) and not _has_only_yes_and_no(rows.column(name)))
+        if name in with_contacts or (name in by_name and not _has_only_yes_and_no(rows.column(name)))
     ]
     findings += [Finding(text=text, kind=DISCLOSURE) for text in named_like_the_label(used, label)]
     hashes = row_hashes(found.columns)

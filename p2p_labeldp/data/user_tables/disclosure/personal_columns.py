@@ -28,10 +28,13 @@ _RANDOM_ID = re.compile(r"(?=.*[a-f])[0-9a-f-]{24,}|R_[0-9a-z]{15}", re.IGNORECA
 _DATE_AND_TIME = re.compile(r"(\d{4}|\d[./-]\d\d?[./-]\d\d)\D.*?\d:(?P<minutes>\d\d)(:(?P<seconds>\d\d))?")
 _LONG_NUMBER = re.compile(r"\+?\d{5,}(\.0)?")
 
-_PERSONAL = re.compile(
+_CONTACT_NAME = re.compile(
     r"(?i)name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|iban|passport"
-    r"|birth(?!s|[\W_]*(weight|wt|rate|ord))|(?<![a-z])ssn|ssn(?![a-z])"  # not "birth weight" or "breathlessness"
+    r"|(?<![a-z])ssn|ssn(?![a-z])"  # not "breathlessness"
 )
+_BIRTH = re.compile(r"birth(?!s|_?(weight|wt|rate|ord|outcome))")
+_NO_DAY_OF_BIRTH = re.compile(r"(^|_)(at|y|yr|year)_?(of_?)?birth$|birth_?(y|yr|year)$")  # a year says only the age
+SMALLEST_ID = 10_000  # smaller numbers are usually counts or years
 _PEOPLE = re.compile(rf"(^|_){PERSON_WORDS}s?(_?(id|code|no|nr|number|name))?$|^([pu]?id|[gu]uid)$")
 _ROLES = re.compile(
     r"(^|_)(who|whom|people|friend|author|contact|colleague|attendee|team|staff|doctor|physician|surgeon|nurse|teacher"
@@ -65,9 +68,15 @@ def names_personal_number(name: str) -> bool:
     return bool(_PERSONAL_NUMBER.fullmatch(words(name)))
 
 
-def is_named_as_personal(name: str) -> bool:
-    """Returns whether a part of a column's name suggests that it identifies a person or a home."""
-    return bool(_PERSONAL.search(name) or PLACE.search(words(name)))
+def is_named_as_personal(name: str, *, largest: float | None = None) -> bool:
+    """Returns whether a part of a column's name suggests that it identifies a person or a home.
+
+    ``largest`` is the largest value of a column of numbers. Small ones count something, as "phone calls" does.
+    """
+    spelled = words(name)
+    is_count = largest is not None and largest < SMALLEST_ID
+    names_birthday = _BIRTH.search(spelled) and not _NO_DAY_OF_BIRTH.search(spelled)
+    return bool((_CONTACT_NAME.search(name) and not is_count) or names_birthday or PLACE.search(spelled))
 
 
 def names_people_clearly(name: str, texts: Sequence[str]) -> bool:

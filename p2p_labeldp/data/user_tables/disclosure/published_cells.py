@@ -24,6 +24,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_numbered
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
+    SMALLEST_ID,
     is_contact,
     is_named_as_personal,
     names_people_clearly,
@@ -33,7 +34,6 @@ from p2p_labeldp.user_io.remedies import remedy
 
 _EVERYBODY = "everybody who has the learner's address can see"
 _FEW_TEXTS = 3  # fewer are usually the answers of a questionnaire, such as yes and no
-_SMALLEST_ID = 10_000  # smaller numbers are usually counts or years
 _WORDS_OF_A_COMMENT = 7  # the longest steps of usual scales have fewer
 _COORDINATE = re.compile(r"(?i)latitude|longitude|^(lat|lon|lng)$")
 _DATE_OR_LINK = re.compile(r"\d[./-]\d\d?[./-]\d|://")
@@ -130,7 +130,7 @@ def _is_personal(column: ColumnReading, single_texts: list[str]) -> bool:
     if isinstance(column, NumberColumn):
         if column.extremes is None:
             return False
-        return bool(_COORDINATE.search(column.name)) or (has_personal_name and column.median >= _SMALLEST_ID)
+        return bool(_COORDINATE.search(column.name)) or (has_personal_name and column.median >= SMALLEST_ID)
     if isinstance(column, ManyCategoryColumn) and names_people_clearly(column.name, column.answers):
         return True
     if any(len(text.split()) >= _WORDS_OF_A_COMMENT for text in single_texts):

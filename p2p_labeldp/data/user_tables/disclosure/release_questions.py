@@ -165,7 +165,8 @@ def of_arrays(
 
 def _about_identifying(name: str, column: npt.NDArray[np.float64], texts: Sequence[str]) -> str:
     """Says why a column of an array may identify people, if it may. The reader of a table leaves most of these out."""
-    if any(map(is_contact, texts)) or (is_named_as_personal(name) and len(np.unique(column)) > 2):
+    largest = None if texts else float(np.abs(column[np.isfinite(column)]).max(initial=0))
+    if any(map(is_contact, texts)) or (is_named_as_personal(name, largest=largest) and len(np.unique(column)) > 2):
         return about_personal(name)
     if any(" " in text for text in texts):  # sentences differ in every row too, but they are not codes
         is_personal = names_people_clearly(name, ()) and 2 * column.max() > len(column)

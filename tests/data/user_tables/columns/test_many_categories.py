@@ -120,7 +120,8 @@ def test_look_names_the_option_but_its_command_publishes_nothing_more(name, is_a
     first = user_tables.look(written(name=name), label="ill")
     assert first.table.names == ("age",)
     assert any(f"--keep {name} publishes its 19 most common values" in one.text for one in first.findings)
-    assert ready_command.previewed(first, Choices())[1] == Choices()
+    repeats = Choices(keep=("several rows",))  # a patient's id would be a question
+    assert ready_command.previewed(first.again(repeats), repeats)[1] == repeats
     assert columns_to_keep(first.findings) == ((name,) if is_advised else ())
 
 

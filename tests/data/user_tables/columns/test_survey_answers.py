@@ -42,7 +42,7 @@ FILES = [("csv", ","), ("csv", ";"), ("csv", "\t"), ("xlsx", "")]
 def written(tmp_path, cells, file=FILES[0], **others):
     """Saves a table with these cells in its column ``x``, and returns the first look at it."""
     columns = {"x": cells, "age": [20 + i * 7 % 41 for i in range(len(cells))], **others}
-    columns["ill"] = [("no", "yes")[i % 2] for i in range(len(cells))]
+    columns["ill"] = Random(1).choices(("no", "yes"), k=len(cells))
     kind, separator = file
     path = saved(tmp_path / f"t.{kind}", columns, **({"separator": separator} if separator else {}))
     return user_tables.look(path, label="ill")
@@ -257,7 +257,7 @@ def test_no_command_is_suggested_if_only_the_user_knows_the_number_of_an_answer(
 
 
 def test_a_round_number_beside_99_is_not_suggested_as_missing(tmp_path):
-    table = followed(written(tmp_path, repeated([*range(12), 99, 100])))
+    table = followed(written(tmp_path, drawn(Random(0), [*range(12), 99, 100])))
     assert rules_of(table).range == (0, 100)
 
 

@@ -19,9 +19,10 @@ ROWS = 200
 
 def rows_of(cells, name="x"):
     ages = [str(20 + row * 7 % 41) for row in range(len(cells))]
+    labels = Random(1).choices("yn", k=len(cells))
     return Rows(
         names=[name, "age", "ill"],
-        columns=[cells, ages, [(age[-1] in "036" and "y") or "n" for age in ages]],
+        columns=[cells, ages, labels],
         separator=",",
         notes=[],
     )

@@ -18,7 +18,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 ROWS = [
     ("age", "hiv", "state"),
-    *((30 + i * 7 % 61, "+-"[i % 5 > 0] * 3, "ill" if i % 3 else "well") for i in range(60)),
+    *((30 + i * 7 % 61 / 2, "+-"[i % 5 > 0] * 3, "ill" if i % 3 else "well") for i in range(60)),
 ]
 AGES = [row[0] for row in ROWS[1:]]
 KINDS = pytest.mark.parametrize("kind", ["xlsx", "xlsm", "ods"])
