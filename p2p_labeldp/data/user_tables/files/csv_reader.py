@@ -12,10 +12,14 @@ the semicolon, the tab and the bar on the first lines of the file. Here the semi
 into three fields, while the comma splits only the rows. The result has the columns ``age``, ``weight`` and ``smoker``,
 and a note for the user that line 1 was taken for a title.
 
-If several separators are possible, the reader prefers one that gives nearly all rows the same number of fields. Among
-these it takes the one that finds the header earliest, and then the one that gives the most fields. It tries the space
-only if no other separator works, because in most files spaces belong to the cells. A table without a label, such as a
-questionnaire, can also have a single column.
+If several separators are possible, the reader prefers one that gives nearly all rows the same number of fields, and
+then one whose header names the label. Among these it takes the one that finds the header earliest, and then the one
+that gives the most fields. But a title such as ``Study A, wave 2`` is early too, and decimal commas divide the rows
+like it. So a header loses if another separator finds clear names in a line that this one would take for a row. A comma
+also loses a tie, because names often have one.
+
+The reader tries the space only if no other separator works, because in most files spaces belong to the cells. A table
+without a label, such as a questionnaire, can also have a single column.
 
 All cells are still text afterwards. ``feature_columns`` decides that ``71,5`` is a number, and ``label_column`` finds
 the classes. Private updates use ``body_of`` instead of ``parse``. Their rows are private, so ``body_of`` finds the
@@ -28,23 +32,27 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import chain, dropwhile, islice
 from statistics import mode
+from typing import Self
 
 import numpy as np
 
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.files import encodings
+from p2p_labeldp.data.user_tables.files.header_evidence import is_short
 from p2p_labeldp.data.user_tables.files.records import Body, Part, Record, check_size
 from p2p_labeldp.data.user_tables.files.table_layout import (
     MOST_ABOVE,
     SAMPLE,
     Header,
     Known,
+    evidence_at,
     header_of,
     names_found,
     table_of,
+    texts_of,
 )
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -223,9 +231,37 @@ def _words_form_columns(records: list[Record]) -> bool:
     return is_regular and any(number(str(cell), "") for row in rows for cell in row)
 
 
+@dataclass(frozen=True, slots=True)
+class _Candidate:
+    """The first ``records`` of a file under one separator, with their lines, their usual ``width`` and their header."""
+
+    separator: str
+    records: list[tuple[int, Record]]
+    width: int
+    header: Header
+    is_regular: bool
+
+    def rank(self, candidates: Iterable[Self], label: Known) -> tuple[int, ...]:
+        """The best of the ``candidates`` has the largest rank."""
+        is_title = any(map(self._is_title_above, candidates))
+        known_names = names_found(self.header.names, label)
+        return self.is_regular, known_names, not is_title, -self.header.place, self.width, self.separator != ","
+
+    def _is_title_above(self, other: Self) -> bool:
+        """Returns whether this header is only a title, because the ``other`` separator shows a header below it."""
+        if other.header.line <= self.header.line or other.header.is_row or not other.is_regular:
+            return False
+        as_row = next((record for line, record in self.records if line == other.header.line), ())
+        if len(as_row) < len(self.header.names):
+            return True
+        theirs = evidence_at(texts_of(record for _, record in other.records), other.header.place)
+        has_clear_names = theirs.names > 1 and not theirs.values and not is_short(len(other.records))
+        return theirs.has_words_for_numbers or has_clear_names
+
+
 def _separator(sample: list[str], requested: str | None, label: Known) -> tuple[str, Header]:
     """Detects the separator from the first lines, and returns it with the header."""
-    candidates: dict[str, tuple[tuple[bool, int, int], Header]] = {}
+    candidates: list[_Candidate] = []
     errors: list[ConfigurationError] = []
     for candidate in [requested] if requested else [*SEPARATORS, " "]:
         if candidate == " " and candidates:
@@ -243,10 +279,10 @@ def _separator(sample: list[str], requested: str | None, label: Known) -> tuple[
         header = header_of(records, width, label)
         regular = count > _REGULAR_SHARE * (len(records) - header.place)
         if (len(header.names) >= 2 and (regular or candidate != " ")) or requested:
-            candidates[candidate] = (regular, -header.place, width), header
+            candidates.append(_Candidate(candidate, records, width, header, is_regular=regular))
     if candidates:
-        best = max(candidates, key=lambda candidate: candidates[candidate][0])
-        return best, candidates[best][1]
+        best = max(candidates, key=lambda one: one.rank(candidates, label))
+        return best.separator, best.header
     if errors:
         raise errors[0]
     raise table_error(

@@ -136,14 +136,16 @@ def checked_header_place(
     has_all_names = known and not isinstance(known, str) and names_found(line, known) == len(known)
     if has_all_names or width < 2:
         return place
-    own = _evidence(cells, place, known)
+    own = evidence_at(cells, place, known)
     # A title can name a class too, as in "Result:,positive,,".
     lacks_names = any(sum(map(bool, row[1:])) > sum(map(bool, line[1:])) for row in cells if len(row) == len(line))
     may_be_title = (
         look_below and isinstance(known, str) and lacks_names and sum(names_found(row, known) for row in cells) > 2
     )
     other_lines = cells[:MOST_ABOVE] if may_be_title else cells[:place]
-    others = {i: _evidence(cells, i) for i, other in enumerate(other_lines) if _can_be_header(other, width, first=True)}
+    others = {
+        i: evidence_at(cells, i) for i, other in enumerate(other_lines) if _can_be_header(other, width, first=True)
+    }
     better = [i for i, other in others.items() if other.names > own.names and not other.is_row]
     is_below_row = any(other.is_row for i, other in others.items() if i < place)
     if own.names_by_numbers and not (own.is_row or is_below_row or may_be_title):
@@ -154,7 +156,7 @@ def checked_header_place(
     return None if own.is_row or (is_below_row and is_doubtful) else place
 
 
-def _evidence(cells: list[list[str]], place: int, known: Known = None) -> HeaderEvidence:
+def evidence_at(cells: list[list[str]], place: int, known: Known = None) -> HeaderEvidence:
     """Compares a line with the rows below it, which can begin with a row name or end with a separator."""
     width = len(cells[place])
     below = [row for row in cells[place + 1 :] if len(row) in (width, width + 1)]
@@ -195,7 +197,7 @@ def _header_place(cells: list[list[str]], width: int, known: Known) -> int:
 
 
 def _is_named_by_numbers(cells: list[list[str]], place: int, known: Known) -> bool:
-    evidence = _evidence(cells, place, known)
+    evidence = evidence_at(cells, place, known)
     return evidence.names_by_numbers and not evidence.is_row
 
 

@@ -87,6 +87,25 @@ def test_a_decimal_comma_is_not_taken_for_a_separator(tmp_path):
     assert read(written(tmp_path, "a;b;label\n1,5;2,5;x\n3,5;4,5;y\n")).separator == ";"
 
 
+@pytest.mark.parametrize("label", [None, "ill"])
+@pytest.mark.parametrize("separator", [";", "\t"])
+@pytest.mark.parametrize("title", ["Study A, wave 2", "Study A, wave 2{0}{0}", "Outcome, ill\n", "A, b\nMiller, Ann"])
+@pytest.mark.parametrize("weight", ["weight", "weight, kg"])
+def test_a_title_with_a_comma_is_not_taken_for_the_header_of_decimal_commas(weight, title, separator, label):
+    lines = [["age", weight, "ill"], *([f"{30 + i}", f"{60 + i},5", ["no", "yes"][i % 2]] for i in range(8))]
+    text = "\n".join([title.format(separator), *map(separator.join, lines)])
+    rows = parse(text.encode(), label=label)
+    assert (rows.separator, rows.names, rows.columns[1][0], len(rows)) == (separator, lines[0], "60,5", 8)
+
+
+@pytest.mark.parametrize("label", [None, "ill"])
+@pytest.mark.parametrize("count", [6, 60])
+def test_lists_with_semicolons_do_not_make_a_title_of_the_header(count, label):
+    signs = ["cough", "fever", "pain", "rash", "chill"]
+    lines = [f"{30 + i},{';'.join((signs * 2)[i % 5 :][:4])},{['no', 'yes'][i % 2]}" for i in range(count)]
+    assert parse("\n".join(["age,signs,ill", *lines]).encode(), label=label).names == ["age", "signs", "ill"]
+
+
 def test_a_quoted_field_may_hold_line_breaks(tmp_path):
     rows = read(written(tmp_path, 'a,"label\nof all"\n"x\ny",yes\n1,no\n'))
     assert rows.names == ["a", "label of all"]
