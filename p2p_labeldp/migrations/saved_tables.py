@@ -91,7 +91,8 @@ def _leave_out_stored_lists(data: dict[str, Any]) -> None:
         return
     choices = _choices_in(data)
     content = file_kinds.content(data["csv"], member=choices.sheet)
-    if content.kind in ("parquet", "feather") and (names := read_statistics_file(content).stored_lists):
+    is_arrow = content.kind in ("parquet", "feather")
+    if is_arrow and (names := read_statistics_file(content, leave_out=choices.leave_out).stored_lists):
         data["leave_out"] = [*choices.leave_out, *names]
 
 

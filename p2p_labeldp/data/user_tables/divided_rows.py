@@ -94,7 +94,7 @@ def of_content(found: Content, *, label: str, choices: Choices, share: float, wo
     # Such a file states its columns, and has no lines other than rows.
     from p2p_labeldp.data.user_tables.files.statistics_files import read_statistics_file
 
-    return of_rows(read_statistics_file(found), share=share, words=words)
+    return of_rows(read_statistics_file(found, leave_out=choices.leave_out), share=share, words=words)
 
 
 def of_rows(rows: Rows, *, share: float, words: Words) -> Divided:

@@ -25,8 +25,6 @@ def refused(read, *arguments, **options):
         ("csv", csv_reader, "table_of"),
         ("xlsx", workbooks, "_sheet"),
         ("ods", workbooks, "_sheet"),
-        ("parquet", statistics_files, "_of_arrow_column"),
-        ("feather", statistics_files, "_of_arrow_column"),
         ("sav", statistics_files, "Encoder"),
     ],
 )

@@ -1,27 +1,22 @@
 """Reads files of statistics programs and of data frames: SPSS, Stata, SAS, Parquet and Feather."""
 
-import io
 import re
 import tempfile
+from collections.abc import Collection
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-import numpy as np
-
-from p2p_labeldp.data.user_tables.cells import Cells, Encoder, cell_text, cleaned
+from p2p_labeldp.data.user_tables.cells import Cells, Encoder, cleaned
 from p2p_labeldp.data.user_tables.files.file_kinds import Content
 from p2p_labeldp.data.user_tables.files.records import check_size
 from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
 from p2p_labeldp.errors import ConfigurationError
 
 _READERS = {"spss": "read_sav", "stata": "read_dta", "sas": "read_sas7bdat", "sas-transport": "read_xport"}
 _DATE_FORMAT = re.compile(r"DATE|TIME|YY|^%-?[td]")  # of SPSS, SAS and Stata
-_MOST_ITEMS = 20_000_000  # in all lists of a column: ten for each row of the longest table
-_LISTS_AT_ONCE = 10_000
 
 
 class _Column(NamedTuple):
@@ -33,9 +28,17 @@ class _Column(NamedTuple):
     has_lists: bool = False
 
 
-def read_statistics_file(content: Content) -> Rows:
-    """Reads an SPSS, Stata, SAS, Parquet or Feather file. Value labels, such as 1 = male, are applied."""
-    file_columns = _of_arrow(content) if content.kind in ("parquet", "feather") else _of_statistics(content)
+def read_statistics_file(content: Content, *, leave_out: Collection[str] = ()) -> Rows:
+    """Reads an SPSS, Stata, SAS, Parquet or Feather file. Value labels, such as 1 = male, are applied.
+
+    The columns that the user wants to ``leave_out`` are read too, unless the file would then be too large.
+    """
+    is_arrow = content.kind in ("parquet", "feather")
+    try:
+        file_columns = _of_arrow(content, leave_out) if is_arrow else _of_statistics(content)
+    except MemoryError as exc:
+        problem = f"{content.name!r} does not fit into this computer's memory once unpacked"
+        raise table_error(f"{problem}; take a part of its rows, or remove columns from the file") from exc
     unreadable = {column.name: column.cells for column in file_columns if isinstance(column.cells, str)}
     left_out = [f"left out {name!r}: {why}" for name, why in unreadable.items()]
     columns = [column.cells for column in file_columns if isinstance(column.cells, Cells)]
@@ -57,73 +60,27 @@ def read_statistics_file(content: Content) -> Rows:
     )
 
 
-def _of_arrow(content: Content) -> list[_Column]:
+def _of_arrow(content: Content, leave_out: Collection[str]) -> list[_Column]:
     try:
         import pyarrow
-        from pyarrow import feather, parquet
+
+        from p2p_labeldp.data.user_tables.files import arrow_files
     except ImportError as exc:
         raise _missing("parquet", "a Parquet or Feather file") from exc
-    source = io.BytesIO(content.data)
     try:
-        if content.kind == "parquet":
-            file = parquet.ParquetFile(source)
-            check_size(file.metadata.num_rows, file.metadata.num_columns)
-            table = file.read()
-        else:
-            table = feather.read_table(source)
-            check_size(table.num_rows, table.num_columns)
-        table.validate(full=True)
-        return list(map(_of_arrow_column, table.column_names, table.columns))
-    except (pyarrow.ArrowException, OSError, UnicodeError) as exc:
+        return [
+            _Column(column.name, cells, {}, hasattr(column.type, "value_field"))
+            for column, cells in arrow_files.columns_of(content, leave_out)
+        ]
+    except MemoryError:  # that of Arrow is an ArrowException too
+        raise
+    except (pyarrow.ArrowException, OSError, ValueError) as exc:
         raise _damaged_file_error(content) from exc
     except TypeError as exc:  # pandas cannot read back the type that it wrote
         raise table_error(
             f"{content.name!r} has a column of a type that can't be read, such as the intervals of pandas.cut; convert"
             " it with .astype(str), or save the table as CSV"
         ) from exc
-
-
-def _of_arrow_column(name: str, column: Any) -> _Column:
-    has_lists = hasattr(column.type, "value_field")
-    whole = column.combine_chunks()
-    return _Column(name, _cells_of_lists(whole) if has_lists else _cells_of_values(whole), {}, has_lists)
-
-
-def _cells_of_lists(lists: Any) -> Cells | str:
-    """Prints lists of texts or whole numbers, which can be ticked boxes. For other lists, returns the reason.
-
-    The type decides, and not the cells, because these can be protected.
-    """
-    from pyarrow import types
-
-    item_type = lists.type.value_type
-    if types.is_dictionary(item_type):
-        item_type = item_type.value_type
-    if types.is_floating(item_type) or types.is_decimal(item_type):
-        return f"its values are lists of numbers; to use them, {SPLIT_VECTORS}"
-    if not (types.is_integer(item_type) or str(item_type) in ("string", "large_string", "string_view", "null")):
-        return (
-            f"its values are lists of the type {str(item_type)[:40]!r}; only those of texts or whole numbers are read"
-        )
-    if len(lists.flatten()) > _MOST_ITEMS:
-        return f"its lists have more than {_MOST_ITEMS:,} items; use fewer rows, or {SPLIT_VECTORS}"
-    encoder = Encoder()
-    for start in range(0, len(lists), _LISTS_AT_ONCE):
-        encoder.add(list(map(cell_text, lists.slice(start, _LISTS_AT_ONCE).to_pylist())))
-    return encoder.cells()
-
-
-def _cells_of_values(whole: Any) -> Cells | str:
-    """Converts an Arrow column to ``Cells``, using Arrow's own dictionary encoding. Otherwise returns the reason."""
-    value_type = whole.type
-    encoder = Encoder()
-    try:
-        whole = whole if hasattr(whole, "indices") else whole.dictionary_encode()
-        encoder.add(values := [*whole.dictionary.to_pylist(), None])
-    except (NotImplementedError, TypeError, OverflowError, ValueError):  # records; dates after the year 9999
-        return f"its values, of type {str(value_type)[:40]!r}, are not single numbers, texts or valid dates"
-    codes = whole.indices.cast("int32").fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
-    return encoder.cells().rows(codes.astype(np.int32))
 
 
 def _of_statistics(content: Content) -> list[_Column]:

@@ -28,4 +28,4 @@ def read(path: str | Path, *, choices: Choices | None = None, label: Known = Non
         return read_workbook(file_content, sheet=options.sheet, label=label, classes=classes)
     from p2p_labeldp.data.user_tables.files.statistics_files import read_statistics_file
 
-    return read_statistics_file(file_content)
+    return read_statistics_file(file_content, leave_out=options.leave_out)
