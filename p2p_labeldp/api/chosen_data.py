@@ -140,6 +140,9 @@ class DataArguments:
         if self.X is None:
             return None
         features = without_left_out(self.X, resolved, label=self.label)
+        removed = None
+        if features is not self.X:
+            removed = self.X[[name for name in dict.fromkeys(self.X.columns) if name not in features.columns]]
         with renaming_field({} if self.label is None else {"X": "data", "y": "label", "X, y": "data"}):
             return user_tables.from_arrays(
                 features,
@@ -147,6 +150,7 @@ class DataArguments:
                 classes=_names(classes),
                 label=self.label or "y",
                 keep=kept_in(features, resolved),
+                removed=removed,
                 leave_out_unlabelled=UNLABELLED_ROWS in resolved.config.data.leave_out,
             )
 

@@ -210,8 +210,19 @@ def _people_among(rows: Rows, choices: Choices, *, has_label: bool) -> tuple[Row
     return second_header.without_second_header(rows, choices, has_label=has_label)
 
 
-def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: Sequence[Finding] = ()) -> Look:
-    """Reads the labels and the features, and adds their notes and questions to the ``notes`` on the file."""
+def _examine(
+    rows: Rows,
+    cells: Cells,
+    *,
+    label: str,
+    choices: Choices,
+    notes: Sequence[Finding] = (),
+    removed: Rows | None = None,
+) -> Look:
+    """Reads the labels and the features, and adds their notes and questions to the ``notes`` on the file.
+
+    ``removed`` has further columns of these rows, which are only searched for the codes of people.
+    """
     options = column_choices(choices.read, rows).get(label)
     about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=options, place=rows.place)
     kept = label_column.labelled_rows(cells, classes=choices.classes, choice=options or ColumnChoice())
@@ -226,7 +237,12 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     features = _features(rows, taking_part, kept, label=label, choices=choices)
     findings = [*notes, *about_labels.findings, *features.findings]
     if features.columns:
-        findings += disclosure_warnings.in_table(taking_part, features, label=label, kept=kept_by_name(choices, rows))
+        whole = taking_part
+        if removed is not None:
+            whole = replace(
+                whole, names=[*whole.names, *removed.names], columns=[*whole.columns, *removed.taken(kept).columns]
+            )
+        findings += disclosure_warnings.in_table(whole, features, label=label, kept=kept_by_name(choices, rows))
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )
@@ -279,6 +295,7 @@ def from_arrays(
     label: str = "y",
     keep: tuple[str, ...] = (),
     leave_out_unlabelled: bool = False,
+    removed: Any = None,
 ) -> UserTable:
     """Builds a table from arrays as in scikit-learn: X of shape (n, d) and y of shape (n,).
 
@@ -289,6 +306,7 @@ def from_arrays(
         label: Name that the labels had as a column of the data frame.
         keep: As in ``Choices``. The columns of an array are called x0, x1 and so on.
         leave_out_unlabelled: Whether the caller has confirmed that rows without a label take no part.
+        removed: A data frame of the columns that were left out. They still show whether a person has several rows.
 
     Raises:
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
@@ -313,7 +331,14 @@ def from_arrays(
             label_column.refuse_row_as_names(labelled_table, label=label)
             choices = Choices(classes=classes, decimal=".", keep=keep)
             notes = [*second_header.about_frame(labelled_table), *lost]
-            result = _examine(rows, Cells.of(cells), label=label, choices=choices, notes=notes)
+            result = _examine(
+                rows,
+                Cells.of(cells),
+                label=label,
+                choices=choices,
+                notes=notes,
+                removed=None if removed is None else rows_of(removed),
+            )
             unused_readings.warn(choices, rows, result.columns, result.findings, result.table)
             return _require_settled_table(result)
         indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)

@@ -168,7 +168,7 @@ def _disclosure_lines(
         findings=tuple(of_columns),
         kept=kept,
     )
-    findings = list(map(_for_site, release_questions.of_table(table)))
+    findings = list(map(_for_site, release_questions.of_table(table, are_measurements=True)))
     if is_new:
         release_questions.refuse(findings)
     notes = [finding.text for finding in findings if finding.kind != DISCLOSURE]

@@ -38,13 +38,7 @@ def join(monkeypatch, capsys):
 @pytest.mark.parametrize(
     ("text", "start", "names"),
     [
-        ("patient_id,age,diagnosis\n7,61,yes\n8,47,no\n7,62,yes\n", "warning", {"patient_id", "2"}),
         ("age,diagnosis\n" + "61.4,yes\n47.2,no\n47.3,yes\n" * 2, "warning", {"3"}),
-        (
-            "age,diagnosis\n" + "".join(f"{i},{'no' if i < 10 else 'yes'}\n" for i in range(20)),
-            "warning",
-            {"age", "100"},
-        ),
         ("age,diagnosis\n" + "".join(f"{age},yes\n" for age in range(40, 60)), "warning", {"20", "yes"}),
         ("age,diagnosis\n61,yes\n47,no\n108,Total\n", "note", {"4", "Total"}),
     ],
@@ -54,6 +48,23 @@ def test_notes_and_warnings_are_shown(join, text, start, names):
     status, _, screen = join("t.csv")
     assert (status, "--leave-out" in screen) == (0, False)
     assert names in [named(line) for line in screen.splitlines() if line.startswith(start)]
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize(
+    ("text", "kept"),
+    [
+        ("patient_id,age,diagnosis\n7,61,yes\n8,47,no\n7,62,yes\n", "several rows"),
+        ("age,diagnosis\n" + "".join(f"{4 * i},{'no' if i < 10 else 'yes'}\n" for i in range(20)), "age"),
+    ],
+)
+def test_a_leak_stops_the_site_until_it_is_kept(join, text, kept):
+    Path("t.csv").write_text(text)
+    status, rows, screen = join("t.csv")
+    assert (status, rows, quoted(["--keep", kept]) in screen, "--leave-out" in screen) == (2, [], True, False)
+    assert not Path("t.csv.site").exists()
+    status, rows, screen = join("t.csv", "--keep", kept)
+    assert (status, len(rows), "warning: " in screen) == (0, text.count("\n") - 1, True)
 
 
 def test_a_separator_at_the_end_of_each_row_moves_no_column(join):

@@ -98,15 +98,18 @@ def about_kept(table: UserTable) -> list[str]:
     return [f"{quote_list(kept)} {'are' if kept[1:] else 'is'} {KEPT_AS_ASKED}"] if kept else []
 
 
-def of_table(table: UserTable) -> list[Finding]:
-    """Returns all findings on a table: those of its reader, and what its features reveal about its labels."""
+def of_table(table: UserTable, *, are_measurements: bool = False) -> list[Finding]:
+    """Returns all findings on a table: those of its reader, and what its features reveal about its labels.
+
+    If the features ``are_measurements``, as a study defines them, none is taken for a running number.
+    """
     sources = {name: name for name in table.names}
     if table.reading is not None:
         sources = {feature: column.name for column in table.reading.columns for feature in column.features}
     numbering = [
         question_about([name], f"{name!r} seems to number the rows: {_SHOWS_ORDER}", kept=table.kept)
         for name, column in zip(table.names, table.features.T, strict=True)
-        if name not in table.kept and _numbers_the_rows(column)
+        if not are_measurements and name not in table.kept and _numbers_the_rows(column)
     ]
     named = {finding.column for finding in table.findings if finding.kind == DISCLOSURE}
     by_cells = () if table.reading is None else published_cells.personal(table.reading.columns, table.features)
