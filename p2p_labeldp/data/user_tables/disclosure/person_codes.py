@@ -55,7 +55,8 @@ _MOST_TRAITS = 6  # that are tried in pairs
 _CHANCE = 1e-4  # about how often a table gets a warning by chance
 _NOT_PEOPLE = re.compile(
     r"(^|_)(site|cent(er|re)|ward|hospital|clinic|doctor|physician|provider|school|region|area|district|county|city"
-    r"|town|village|country|municipality|tract|branch|store|shop|product|item|type|category|date|day|week|month|year)"
+    r"|town|village|country|municipality|tract|branch|store|shop|product|item|type|category|date|day|week|month|year"
+    r"|state|station|plot|species|firm|class)"
     r"(s|id|code|name)?(_|$)"
 )
 _PATIENT_NUMBER = re.compile(r"(^|_)(hospital|clinic)_?(no|nr|num|number)$")  # this numbers patients

@@ -25,7 +25,10 @@ _OTHER_ID = re.compile(
     r"|nhs_?(no|number)|e_?mail(_address)?)$|^id_"
 )
 """Names that can be the id of a person, such as ``id``, ``subject`` or ``PTID``."""
-_GROUP = re.compile(r"site|cent(er|re)|ward|hospital|clinic|doctor|physician|provider|school|region|group|type|product")
+_GROUP = re.compile(
+    r"site|cent(er|re)|ward|hospital|clinic|doctor|physician|provider|school|region|group|type|product"
+    r"|(^|_)(fam|family|class|sch|station|plot|species|firm)_id$"
+)
 _Hashes = npt.NDArray[np.uint64]
 
 

@@ -25,7 +25,10 @@ def test_every_id_of_a_person_that_repeats_is_named(name):
     assert {"patient_id", "4"} in found
 
 
-@pytest.mark.parametrize(("name", "values"), [("site_id", 20), ("case", 2), ("lymph_nodes_num", 20), ("lipid", 20)])
+@pytest.mark.parametrize(
+    ("name", "values"),
+    [("site_id", 20), ("famID", 20), ("SCH_ID", 20), ("case", 2), ("lymph_nodes_num", 20), ("lipid", 20)],
+)
 def test_groups_and_measurements_may_repeat(name, values):
     assert warned(**{name: lambda i: i % values}) == []
 

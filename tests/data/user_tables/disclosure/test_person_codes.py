@@ -118,6 +118,7 @@ OTHERS = {
     "a code and its region": lambda r: codes_with(r, larger=r.integers(0, 8, 200)),
     "nested places": nested,
     "a postcode with facts": lambda r: codes_with(r, "zip", rent=r.integers(5, 50, 200), km=r.integers(0, 40, 200)),
+    "a state with facts": lambda r: codes_with(r, "state", tax=r.integers(5, 50, 200), km=r.integers(0, 40, 200)),
     "a place with coordinates": lambda r: codes_with(r, lat=r.random(200).round(3), lon=r.random(200).round(3)),
     "a few large sites": lambda r: codes_with(r, values=25, beds=r.integers(50, 70, 25), km=r.integers(0, 40, 25)),
     "days with weather": weather,
