@@ -287,7 +287,7 @@ class _Questions:
         often = f"once, in {self.place(text)}" if rows == 1 else f"in {rows} rows, first in {self.place(text)}"
         options = f"{quoted(answer)}, or {quoted(self.read(text, text))} if it is a class"
         if rows < MIN_NAMED:
-            options += f", which publishes its name; --classes with {OTHER} hides it"
+            options += ", which publishes its name; " + CLASSES_OPTION + f" with {OTHER} hides it"
         # Only the user can answer for other pairs.
         sure = spellings.is_slip(text, meant) or spellings.abbreviated([text, meant])
         asked = f"label {text!r} occurs {often}; did you mean {meant!r}?" + remedy(f" Then {options}")
