@@ -140,13 +140,13 @@ def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: W
             unnamed_columns=table.unnamed_columns(header),
             frame_names=table.frame_names(replace(header, written=body.written_header or body.header)),
             hidden_columns=tuple(name for name, at in zip(table.names, table.places, strict=True) if at in hidden),
+            may_hide_cells=body.may_hide_cells,
         )
 
     protected_records = [_fit_to_width(body.records[i], len(names)) for i in protected.tolist()]
     columns = collected([(protected_records, protected)], len(names)).columns
-    return Divided(
-        held_out=held_out_rows, protected=Rows(names=names, columns=columns, separator=body.separator, notes=[])
-    )
+    others = Rows(names=names, columns=columns, separator=body.separator, notes=[], may_hide_cells=body.may_hide_cells)
+    return Divided(held_out=held_out_rows, protected=others)
 
 
 def _check_header(body: Body, held_out: list[Record], label: str) -> None:

@@ -42,7 +42,8 @@ class Records:
 class Body:
     """The header of a file, the ``line`` on which it ends, and all records below it, none of which was examined.
 
-    ``hidden_rows`` are indices of ``records``, and ``hidden_columns`` are places in the header.
+    ``hidden_rows`` are indices of ``records``, and ``hidden_columns`` are places in the header. Neither is
+    known of a workbook that ``may_hide_cells``.
     ``written_header`` is the header of a text file with the spaces after its separators. ``above`` has the
     lines above the header.
     """
@@ -53,6 +54,7 @@ class Body:
     separator: str = ""
     hidden_rows: Sequence[int] = ()
     hidden_columns: Sequence[int] = ()
+    may_hide_cells: bool = False
     written_header: Record = ()
     above: Sequence[Record] = ()
 

@@ -60,6 +60,7 @@ def body_of(content: Content, *, sheet: str | None, label: str) -> Body:
         above=records[:place],
         hidden_rows=() if hidden is None else np.flatnonzero(hidden.rows[place + 1 :]).tolist(),
         hidden_columns=() if hidden is None else np.flatnonzero(hidden.columns[first:]).tolist(),
+        may_hide_cells=hidden is None,
     )
 
 

@@ -5,13 +5,14 @@ import shlex
 import tracemalloc
 import zipfile
 
+import numpy as np
 import pytest
 from support.inputs.table_formats import noted, told
 from support.inputs.workbooks import hiding
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import Choices, UnsettledTable
+from p2p_labeldp.data.user_tables import Choices, UnsettledTable, divided_rows
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.files import hidden_cells
 from p2p_labeldp.errors import ConfigurationError
@@ -79,6 +80,8 @@ def test_a_release_stops_if_hidden_cells_cannot_be_found(tmp_path):
     for choices in ({}, {"leave_out": ("hidden rows",)}):  # what cannot be found cannot be left out
         with pytest.raises(UnsettledTable, match=r"\.xlsx.*--keep .hidden rows."):
             release_questions.check_table(loaded(path, **choices), seed=None)
+    divided = divided_rows.read(path, label="state", choices=Choices(), share=0.2, words=np.arange)
+    assert (divided.held_out.may_hide_cells, divided.protected.may_hide_cells) == (True, True)
     kept = loaded(path, keep=("hidden rows",))
     assert [finding.stops_release for finding in kept.findings if finding.kind == "hidden"] == [False]
     assert hidden_cells.hidden_in(b"\xd0\xcf\x11\xe0", "Data", height=2, width=2) is None
