@@ -1,6 +1,6 @@
-"""Warns a Python caller of features, cluster assignments (``groups``) and row orders that reveal labels.
+"""Warns a Python caller, who sees no notes, of what the commands would say about a table.
 
-The checks read the true labels, so their sentences go through ``warnings`` only. No result stores them.
+Some sentences depend on the true labels, so they go through ``warnings`` only. No result stores them.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from collections.abc import Iterable
 
 from p2p_labeldp.data.user_tables import UserTable, second_header
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
 from p2p_labeldp.data.user_tables.findings import left_out_warnings, unlabelled_warnings
 from p2p_labeldp.errors import PrivacyWarning, warn_caller
 
@@ -22,22 +21,24 @@ def warn(sentences: Iterable[str], category: type[Warning] = PrivacyWarning) -> 
 def warn_of_table(table: UserTable | None, *, names: bool, prefix: str = "", is_checked: bool = False) -> None:
     """Warns of what would stop a private release, unless the table ``is_checked`` for that, and of what is left out.
 
-    With ``names``, see ``about_names``. Each warning begins with the ``prefix``, which names one of several tables.
+    With ``names``, see ``_about_names``. Each warning begins with the ``prefix``, which names one of several tables.
     """
     if table is None:
         return
     findings = table.findings if is_checked else release_questions.of_table(table)
-    questions = [finding for finding in findings if finding.stops_release]
-    on_privacy = [one.wording for one in questions if one.kind == DISCLOSURE] + (about_names(table) if names else [])
-    on_reading = [*second_header.warnings_among(findings), *left_out_warnings(findings), *unlabelled_warnings(findings)]
-    on_reading += [one.wording for one in questions if one.kind != DISCLOSURE]
-    warn(prefix + sentence for sentence in on_privacy)
-    warn((prefix + sentence for sentence in on_reading), UserWarning)
+    sentences = [
+        *(finding.wording for finding in findings if finding.stops_release),
+        *(_about_names(table) if names else ()),
+        *second_header.warnings_among(findings),
+        *left_out_warnings(findings),
+        *unlabelled_warnings(findings),
+    ]
+    warn((prefix + sentence for sentence in sentences), UserWarning)
 
 
-def about_names(table: UserTable | None) -> list[str]:
+def _about_names(table: UserTable) -> list[str]:
     """Names the columns that are named like the label. It is for functions whose result has no notes on the table."""
-    if table is None or table.reading is None:
+    if table.reading is None:
         return []
     columns = [column.name for column in table.reading.columns]
-    return disclosure_warnings.named_like_the_label(columns, table.reading.label, remedy="leave it out")
+    return disclosure_warnings.named_like_the_label(columns, table.reading.label)

@@ -328,8 +328,7 @@ async def _first_plan(source: ArraySource, key: str | Path | None) -> tuple[Publ
         table = await asyncio.to_thread(source.table)
         if table.questions and source.resolved.entry.pipeline != "updates" and _stored_round(key) is None:
             release_questions.refuse(table.questions, field="features")
-        array_warnings.warn(for_python(question.wording) for question in table.questions)
-        array_warnings.warn(table.warnings, UserWarning)
+        array_warnings.warn([*(question.wording for question in table.questions), *table.warnings], UserWarning)
         return table, await asyncio.to_thread(source.plan, table=table)
     except ConfigurationError:
         stored = _stored_round(key)

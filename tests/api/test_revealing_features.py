@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp import compare, simulate
-from p2p_labeldp.errors import PrivacyError, PrivacyWarning
+from p2p_labeldp.errors import PrivacyError
 
 pd = pytest.importorskip("pandas")
 
@@ -23,7 +23,7 @@ both = pytest.mark.parametrize(
 @both
 def test_a_label_left_in_the_features_gets_a_warning_at_the_callers_line(function):
     frame = pd.DataFrame({"age": AGES, "diagnosis": LABELS})
-    with pytest.warns(PrivacyWarning, match="'diagnosis' alone reveals") as caught:
+    with pytest.warns(UserWarning, match="'diagnosis' alone reveals") as caught:
         done = function(X=frame, y=frame["diagnosis"])
     assert [one.filename for one in caught] == [__file__]
     assert "reveals" not in repr(getattr(done, "result", ""))  # the check reads true labels
@@ -41,7 +41,7 @@ def test_a_label_left_in_the_table_of_a_configuration_stops_a_private_run(tmp_pa
 @pytest.mark.parametrize("numbers", [np.arange(100), 1001 + np.delete(np.arange(103), [5, 50, 51])])
 @pytest.mark.filterwarnings("error")  # so nothing runs after the warning
 def test_a_running_number_gets_a_warning(function, numbers):
-    with pytest.raises(PrivacyWarning, match="'x1' seems to number the rows"):
+    with pytest.raises(UserWarning, match="'x1' seems to number the rows"):
         function(X=np.column_stack([AGES, numbers]), y=LABELS)
 
 

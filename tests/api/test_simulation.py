@@ -11,7 +11,7 @@ from support.commands.printed_output import words_of
 import p2p_labeldp
 from p2p_labeldp import simulate
 from p2p_labeldp.cli import main
-from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.terminal import result_table
 
 pd = pytest.importorskip("pandas")
@@ -47,7 +47,7 @@ def test_labels_of_any_type_are_scored_and_predicted(kind):
 def test_columns_of_a_frame_are_found_by_name():
     features, positive = rows()
     frame = pd.DataFrame({"age": features[:, 0], "weight": features[:, 1], "colour": np.where(positive, "red", "blue")})
-    with pytest.warns(PrivacyWarning, match="alone reveals"):
+    with pytest.warns(UserWarning, match="alone reveals"):
         done = simulate(X=frame, y=positive, epsilon=8.0, clusters=2, seed=1)
     others = frame[["colour", "weight", "age"]].assign(more=1)
     assert (done.predict(others) == done.predict(frame)).all()

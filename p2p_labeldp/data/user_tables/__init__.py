@@ -28,15 +28,14 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables.choices import Choices
-    from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import diagnostics
     from p2p_labeldp.data.user_tables.files.table_files import read
     from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
     from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
     from p2p_labeldp.data.user_tables.table_reading import NewRows, TableReading
 
 __all__ = ["NAME", "Choices", "ColumnSummary", "Finding", "Look", "NewRows", "TableReading", "UnsettledTable"]
-__all__ += ["UserTable", "diagnostics", "from_arrays", "load", "look", "read"]
-_HOMES = ("choices", "findings", "table_reading", "table", "files.table_files", "disclosure.disclosure_warnings")
+__all__ += ["UserTable", "from_arrays", "load", "look", "read"]
+_HOMES = ("choices", "findings", "table_reading", "table", "files.table_files")
 
 
 def __getattr__(name: str) -> Any:

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import numpy as np
 import pytest
-from support.inputs.table_formats import named, noted, told, warnings
+from support.inputs.table_formats import named, noted, revealed, told, warnings
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
@@ -286,11 +286,11 @@ def test_rows_that_are_alike_are_counted(tmp_path):
 
 def test_only_the_check_that_reads_labels_finds_a_column_that_reveals_them(tmp_path):
     found = loaded(tmp_path, {"code": lambda i: "x" if i % 3 else "y", "noise": lambda i: i * 13 % 17})
-    [line] = user_tables.diagnostics(found.features, found.names, found.labels)
+    [line] = revealed(found.features, found.names, found.labels)
     assert named(line) == {"code=y", "100"}
     assert not any("code=y" in note for note in found.notes)
     shuffled = np.random.default_rng(1).permutation(found.labels)
-    assert user_tables.diagnostics(found.features, found.names, shuffled) == []
+    assert revealed(found.features, found.names, shuffled) == []
 
 
 def test_arrays_are_accepted_as_in_scikit_learn():
@@ -369,7 +369,7 @@ def test_any_file_is_read_or_refused_in_one_sentence(tmp_path):
             refused.append(str(exc))
             continue
         assert np.isfinite(found.features).all()
-        user_tables.diagnostics(found.features, found.names, found.labels)
+        revealed(found.features, found.names, found.labels)
         understood += 1
     assert understood > 60
     assert len(refused) == 600 - understood

@@ -7,6 +7,7 @@ import re
 
 import pytest
 
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import disclosures
 from support.inputs.workbooks import hiding
 
 FORMATS = ("csv", "csv.gz", "xlsx", "ods", "parquet", "feather", "sav", "dta")
@@ -26,6 +27,11 @@ def named(text):
 def told(found, kind, column=None):
     """Returns what the findings of one kind about one column name."""
     return {name for one in found.findings if (one.kind, one.column) == (kind, column) for name in named(one.text)}
+
+
+def revealed(features, names, labels):
+    """Returns a sentence for each column that gives labels away."""
+    return list(disclosures(features, names, labels).sentences.values())
 
 
 def warnings(found):

@@ -133,9 +133,9 @@ def about_repeats(features: npt.NDArray[np.float64], names: Sequence[str]) -> li
     return [finding.saved or finding.text for finding in repeats_in_array(features, names)]
 
 
-def named_like_the_label(columns: Iterable[str], label: str, *, remedy: str = "") -> list[str]:
+def named_like_the_label(columns: Iterable[str], label: str) -> list[str]:
     """Returns a warning for each column whose name contains that of the label column."""
-    advice = f": {remedy}" if remedy else remedies.remedy(": remove it with --leave-out", python=": remove it from X")
+    advice = remedies.remedy(": remove it with --leave-out", python=": remove it from X")
     return [
         f"{name!r} contains the name of the label column; if it reveals the label, no label is protected" + advice
         for name in sorted(columns)
@@ -185,14 +185,6 @@ class Disclosures:
 
     sentences: dict[tuple[str, ...], str]
     notes: list[str]
-
-
-def diagnostics(
-    features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer], *, remedy: str = ""
-) -> list[str]:
-    """Returns a warning for each column that gives labels away. They are for the local screen only."""
-    advice = remedy or "leave it out unless they may be public"
-    return [f"{text}: {UNPROTECTED}; {advice}" for text in disclosures(features, names, labels).sentences.values()]
 
 
 def disclosures(

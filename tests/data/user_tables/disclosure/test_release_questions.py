@@ -18,7 +18,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.data.user_tables.disclosure import release_questions
-from p2p_labeldp.errors import PrivacyError, PrivacyWarning
+from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.runtime.sockets.host import Host
 
 pytestmark = pytest.mark.medium
@@ -102,7 +102,7 @@ def test_every_function_stops(leak):
         lambda: run(load("t.toml"), engine="population", seed=None, warn=False),
         lambda: run(load("iris"), table=table, engine="population", seed=None),
     ):
-        with pytest.raises(PrivacyError, match=repr(leak)) as caught:
+        with pytest.raises(PrivacyError, match=f"'{leak}") as caught:
             call()
         assert isinstance(caught.value, ConfigurationError)
         assert str(pickle.loads(pickle.dumps(caught.value))) == str(caught.value)
@@ -254,5 +254,5 @@ def test_open_round_asks_only_before_a_new_round(column):
     with pytest.raises(PrivacyError, match=repr(column)):
         asyncio.run(interrupted())
     asyncio.run(interrupted(**{"data.keep": [column]}))
-    with pytest.warns(PrivacyWarning, match=repr(column)):
+    with pytest.warns(UserWarning, match=repr(column)):
         asyncio.run(interrupted())

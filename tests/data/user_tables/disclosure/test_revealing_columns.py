@@ -7,10 +7,10 @@ import numpy as np
 import pandas as pd
 import pytest
 from sklearn import datasets
+from support.inputs.table_formats import revealed
 
 from p2p_labeldp import simulate
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.data.user_tables import diagnostics
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import PrivacyError
 
@@ -23,7 +23,7 @@ DAYS = np.where(ILL, 60 * -np.log(OTHER), 20 + 260 * OTHER)  # people are lost a
 
 
 def named(labels, **columns):
-    lines = diagnostics(np.column_stack([*columns.values()]).astype(float), tuple(columns), labels.astype(int))
+    lines = revealed(np.column_stack([*columns.values()]).astype(float), tuple(columns), labels.astype(int))
     assert all("not protected" in line for line in lines)
     return [name for name in columns if any(repr(name.partition("=")[0]) in line for line in lines)]
 
@@ -66,14 +66,14 @@ def test_risk_factors_get_no_warning(labels, columns):
 @pytest.mark.parametrize("name", ["iris", "wine", "breast_cancer", "digits"])
 def test_measurements_that_separate_the_classes_well_get_no_warning(name):
     data = getattr(datasets, f"load_{name}")()
-    assert diagnostics(data.data, tuple(map(str, data.feature_names)), data.target) == []
+    assert revealed(data.data, tuple(map(str, data.feature_names)), data.target) == []
 
 
 def lines_about(column, labels, *, name="icd", as_categories=True):
     values = np.unique(column)
     features = column[:, None] == values if as_categories else column[:, None]
     names = tuple(f"{name}={value}" for value in values) if as_categories else (name,)
-    return diagnostics(features.astype(float), names, labels.astype(int))
+    return revealed(features.astype(float), names, labels.astype(int))
 
 
 CODES = RANDOM.integers(18, size=120)
