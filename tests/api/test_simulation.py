@@ -140,7 +140,7 @@ def test_a_notebook_shows_the_verdict_the_caveats_and_the_seed(monkeypatch, has_
         ("plan", {"cluster_size": 100, "epsilon": 1, "local_epsilon": -1}, "local_epsilon: -1 given"),
         ("simulate", {"data": "iris", "seed": "x"}, "seed: 'x' given"),
         ("simulate", {"data": "iris", "labels": "int"}, "labels: 'int' given"),
-        ("simulate", {"X": rows(12)[0], "y": rows(12)[1], "clusters": 1}, "X: 9 rows are left for training"),
+        ("simulate", {"X": rows(12)[0], "y": [0, 1] * 6, "clusters": 1}, "X: 9 rows are left for training"),
         ("audit", {"steps": 10}, "steps: 10 given"),
         ("federate", {"settings": {"updates.rounds": 0}}, "updates.rounds: 0 given"),
     ],

@@ -195,7 +195,9 @@ class UnsettledTable(ConfigurationError):
     @property
     def answers(self) -> str:
         """Suggested options that answer the questions, quoted for a shell."""
-        return quoted(argument for finding in self.questions for argument in finding.answer)
+        words = [word for finding in self.questions for word in finding.answer]
+        options = dict.fromkeys(zip(words[::2], words[1::2], strict=True))  # two questions can have one answer
+        return quoted(word for option in options for word in option)
 
 
 def short(text: str, length: int) -> str:

@@ -243,6 +243,8 @@ def _examine(
                 whole, names=[*whole.names, *removed.names], columns=[*whole.columns, *removed.taken(kept).columns]
             )
         findings += disclosure_warnings.in_table(whole, features, label=label, kept=kept_by_name(choices, rows))
+    if space is not None and labelled == len(kept):
+        findings += disclosure_warnings.about_gaps(taking_part, features.findings, about_labels.indices[kept])
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )

@@ -15,7 +15,8 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
-from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
+from p2p_labeldp.data.user_tables.column_description import quote_list
+from p2p_labeldp.data.user_tables.columns.column_readings import is_missing, missing_texts
 from p2p_labeldp.data.user_tables.columns.feature_columns import Features
 from p2p_labeldp.data.user_tables.columns.identifier_columns import PERSON_WORDS, words
 from p2p_labeldp.data.user_tables.disclosure import equal_rows, repeated_people
@@ -235,6 +236,22 @@ def disclosures(
         sentences=sentences,
         notes=_note_on_strongest(others, len(labels)),
     )
+
+
+def about_gaps(rows: Rows, findings: Iterable[Finding], labels: npt.NDArray[np.integer]) -> list[Finding]:
+    """Extends the question about mostly empty columns by those whose gaps give labels away, as a date of death does.
+
+    To keep such a column for its gaps also lets it be published, so the user must hear of that first.
+    """
+    names = tuple(name for one in findings if one.open and one.kind == "mostly empty" for name in one.answer[1::2])
+    if not names:
+        return []
+    gaps = np.column_stack([missing_texts(cells)[cells.codes] for cells in map(rows.column, names)])
+    revealing = [name for group in disclosures(gaps.astype(np.float64), names, labels).sentences for name in group]
+    listed = quote_list(revealing, len(revealing))
+    text = f"the gaps of {listed} give labels away, so keep such a column only if these labels may be public"
+    answer = tuple(word for name in revealing for word in ("--leave-out", name))
+    return [Finding(text=text, answer=answer, open=True, reads_labels=True, kind=DISCLOSURE)] if revealing else []
 
 
 def _is_definition(ranges: Ranges) -> bool:

@@ -185,6 +185,17 @@ def test_accepting_several_rows_does_not_publish_the_code():
     assert table.names == ("age", "crp")
 
 
+@pytest.mark.parametrize("has_value", [IS_ILL, TIDY["crp"] > 5], ids=["revealing", "harmless"])
+def test_the_advice_to_keep_a_column_with_gaps_says_if_they_reveal_labels(told, has_value):
+    frame = TIDY.assign(cause=np.where(has_value, RANDOM.choice(["fall", "stroke"], ROWS), ""))
+    save(frame)
+    with pytest.raises(ConfigurationError) as caught:
+        simulate(frame, label="ill")
+    for said in (told("look", *TABLE)[1], told(*RUN)[1], str(caught.value)):
+        assert ("the gaps of 'cause' give labels away" in said) == (has_value is IS_ILL)
+    assert "--leave-out cause --epsilon" in told("look", *TABLE)[1]
+
+
 @pytest.mark.parametrize("pattern", ["*", "co*"])
 def test_a_pattern_answers_no_question(told, pattern):
     save(LEAKS["code"])

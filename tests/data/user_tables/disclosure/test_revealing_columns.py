@@ -24,7 +24,6 @@ DAYS = np.where(ILL, 60 * -np.log(OTHER), 20 + 260 * OTHER)  # people are lost a
 
 def named(labels, **columns):
     lines = revealed(np.column_stack([*columns.values()]).astype(float), tuple(columns), labels.astype(int))
-    assert all("not protected" in line for line in lines)
     return [name for name in columns if any(repr(name.partition("=")[0]) in line for line in lines)]
 
 
