@@ -282,7 +282,7 @@ def test_groups_below_a_given_minimum_are_refused(frame, release, recwarn):
         (lambda: simulate("t.csv", label="ill", flip=0), PrivacyWarning, "no protection; use epsilon=1"),
         (lambda: simulate("t.csv", label="ill", cluster_size=3), PrivacyWarning, "delta will be 1/9"),
         (lambda: simulate("iris", mechanism="none"), PrivacyWarning, "the labels will not be changed"),
-        (lambda: simulate("iris", conditions={"leaving": 0.5}), PrivacyWarning, "of the peers will leave"),
+        (lambda: simulate("iris", conditions={"leaving": 0.5}), UserWarning, "of the peers will leave"),
         (lambda: simulate("iris", loss=0.1), PrivacyWarning, "calls can fail"),
         (lambda: simulate("t.csv", label="ill", seed=1), UserWarning, "anyone who knows the seed"),
         (lambda: run(load("iris", ["clusters.size=3"]), engine="population", seed=None), PrivacyWarning, "delta will"),
