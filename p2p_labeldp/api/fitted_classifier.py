@@ -55,7 +55,8 @@ class ResultWithModel(FittedClassifier):
         Only a result that an earlier version has pickled has classes in another order, on which its program can rely.
         The error must not be a ``ValueError``, ``TypeError`` or ``AttributeError``, which a ``Pipeline`` ignores.
         """
-        if (np.diff(sorting_order(self.classes_)) < 0).any():  # type: ignore[attr-defined]  # a field or a property
+        order = sorting_order(self.classes_).tolist()  # type: ignore[attr-defined]  # a field or a property
+        if order != sorted(order):
             raise ConfigurationError(
                 "scikit-learn's tools would compute wrong figures, because they assume sorted classes; give them"
                 " result.as_classifier() in place of the result",
