@@ -20,12 +20,14 @@ _FOREIGN_BYTES = re.compile("[\0\xff\udcff\ufffd]|\xef\xbb|\udcef\udcbb")  # byt
 
 
 class WrongEncoding(ValueError):
-    """A line of a file is not text in the expected encoding. The message quotes nothing, and has no remedy."""
+    """A line of a file is not text in the expected encoding. The message quotes nothing, and has no remedy.
 
-    def __init__(self, line: int, encoding: str | None, *, has_zero: bool = False) -> None:
-        problem = "has a zero byte" if has_zero else "cannot be decoded"
-        super().__init__(f"line {line} {problem}, so the file's encoding is not {encoding or 'UTF-8'}")
-        self.is_stray_zero = has_zero and line > 2
+    ``is_stray_zero`` says that the fault is a zero byte, which passes once the user has named the encoding.
+    """
+
+    def __init__(self, message: str, *, is_stray_zero: bool = False) -> None:
+        super().__init__(message)
+        self.is_stray_zero = is_stray_zero
 
 
 def text_of(data: bytes, encoding: str | None = None) -> str:
@@ -66,7 +68,11 @@ def check(text: str, encoding: str | None, *, first_line: int = 1) -> None:
     if faults := [place for place in (text.find(UNDECODABLE), zero) if place >= 0]:
         end = min(faults)
         breaks = text.count("\n", 0, end) + text.count("\r", 0, end) - text.count("\r\n", 0, end)
-        raise WrongEncoding(first_line + breaks, encoding, has_zero=end == zero)
+        problem = "has a zero byte" if end == zero else "cannot be decoded"
+        raise WrongEncoding(
+            f"line {first_line + breaks} {problem}, so the file's encoding is not {encoding or 'UTF-8'}",
+            is_stray_zero=end == zero >= start.end(),
+        )
 
 
 def about_argument(text: str) -> str:
@@ -74,10 +80,14 @@ def about_argument(text: str) -> str:
     return f"; it has bytes of a file in another encoding, so {SAVE_AS_UTF8}" if _FOREIGN_BYTES.search(text) else ""
 
 
+def means_utf8(encoding: str | None) -> bool:
+    """Returns whether an encoding is the default one, in any spelling."""
+    return encoding is None or codecs.lookup(encoding).name in ("utf-8", "utf-8-sig")
+
+
 def _decoded(data: bytes, encoding: str | None, errors: str) -> str:
     """Raises a plain ``UnicodeError`` if the encoding fits no part of the file."""
-    is_utf8 = encoding is None or codecs.lookup(encoding).name == "utf-8"
-    text = data.decode("utf-8-sig" if is_utf8 else str(encoding), errors)
+    text = data.decode("utf-8-sig" if means_utf8(encoding) else str(encoding), errors)
     if data.count(b"\n") > 1 and "\n" not in text and "\r" not in text:  # UTF-16 makes a letter of any two bytes
         raise UnicodeError("the lines are lost")
     return text

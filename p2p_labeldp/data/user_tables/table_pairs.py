@@ -121,6 +121,7 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
     Raises:
         ConfigurationError: A file is not a table or lacks the label, or an option fits neither.
     """
+    encodings.check_name(choices.encoding)  # also if neither file needs it
     with suppress(OSError):
         if os.path.samefile(public, protected):
             raise ConfigurationError("is the protected table itself; name another one", field=PUBLIC_TABLE)
@@ -295,8 +296,9 @@ def _recoded_columns(public: TableOfPair) -> tuple[str, ...]:
 
 
 def _notes(own: TableOfPair, public: TableOfPair, options: Choices, recoded: tuple[str, ...]) -> Iterator[str]:
+    form = [name for name in _FORM if name != "encoding" or not decoding.means_utf8(options.encoding)]
     for table in (own, public):
-        if unused := [as_key(name) for name in _FORM if getattr(table.choices, name) != getattr(options, name)]:
+        if unused := [as_key(name) for name in form if getattr(table.choices, name) != getattr(options, name)]:
             yield f"{table.name} has another form, so it is read without " + joined(" and ", unused)
     for name in recoded:
         why = "because the public one has the new codes already"

@@ -71,6 +71,15 @@ def test_every_option_of_join_is_considered():
 
 
 @pytest.mark.slow
+def test_a_site_goes_on_with_an_added_encoding(monkeypatch, capsys):
+    join = in_a_round(monkeypatch)
+    assert join({}) == 0
+    Path("own.csv").write_text(Path("own.csv").read_text(), encoding="utf-16")
+    assert (join({}), "--encoding: line 1 " in capsys.readouterr().err) == (2, True)
+    assert join({"--encoding": "utf-16"}) == 0
+
+
+@pytest.mark.slow
 def test_a_site_that_began_without_a_limit_goes_on_only_if_a_label_is_spent(monkeypatch, capsys):
     join = in_a_round(monkeypatch, epsilon=2.0)
     assert join({}) == Exit.REFUSED

@@ -90,6 +90,7 @@ def test_the_encoding_is_asked_for_if_a_wrong_one_would_lose_a_category(encoding
     with pytest.raises(ConfigurationError, match=r"^data.encoding: missing; .*'own.csv'.*'łódź'.*--encoding utf-8"):
         split()
     assert_read_right(split(encoding=encoding))
+    assert any("without --encoding" in note for note in split(encoding=encoding).notes) == (encoding != "utf-8")
     assert len(split(leave_out=["ward"]).labels) == len(ROWS)
 
 

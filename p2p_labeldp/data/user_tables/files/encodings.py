@@ -24,20 +24,27 @@ _USUAL = (
 )
 
 
-@contextmanager
-def explained(encoding: str | None) -> Iterator[None]:
-    """Checks the name of the ``encoding``, and adds the remedy if the block finds that a table has another one."""
+def check_name(encoding: str | None) -> None:
+    """Refuses a name that is no encoding of texts."""
     try:
-        "".encode(encoding or "utf-8")  # unlike a lookup, this also refuses codecs from bytes to bytes
+        "".encode("utf-8" if encoding is None else encoding)  # unlike a lookup, this refuses codecs such as hex
     except (LookupError, ValueError) as exc:
         problem = f"{encoding!r} given; there is no such encoding; examples are utf-8 and cp1252"
         raise ConfigurationError(problem, field=ENCODING) from exc
+
+
+@contextmanager
+def explained(encoding: str | None) -> Iterator[None]:
+    """Checks the name of the ``encoding``, and adds the remedy if the block finds that a table has another one."""
+    check_name(encoding)
     try:
         yield
     except WrongEncoding as exc:
         remedy = "write " + _USUAL + ", or save the table as UTF-8"
         if exc.is_stray_zero:
-            remedy = "save the whole table as UTF-8, or write " + _option("utf-8") + " to ignore its zero bytes"
+            remedy = (
+                "if only some cells have one, " + _option("utf-8") + " ignores it; otherwise save the table as UTF-8"
+            )
         given = "" if encoding is None else f"{encoding!r} given; "
         raise ConfigurationError(f"{given}{exc}; " + remedy, field=ENCODING) from exc
 

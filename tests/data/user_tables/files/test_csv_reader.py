@@ -57,11 +57,11 @@ def test_utf_16_without_a_mark_is_not_taken_for_text_with_zero_bytes(tmp_path, t
 
 
 def test_stray_zero_bytes_are_ignored_once_the_encoding_is_named(tmp_path):
-    assert re.search("line 3 has a zero byte.*--encoding utf-8", refused(tmp_path, "a,b\n1,x\n2,y\0\n"))
+    assert re.search("line 2 has a zero byte.*--encoding utf-8", refused(tmp_path, "a,b\n1,x\0\n2,y\n"))
     assert read(tmp_path / "table.csv", encoding="utf-8").columns[1] == ["x", "y"]
 
 
-@pytest.mark.parametrize("wrong", ["utf-8", "utf-16", "utf-16-be", "klingon", "hex", "idna", "undefined", "a\0"])
+@pytest.mark.parametrize("wrong", ["utf-8", "utf-16", "utf-16-be", "klingon", "hex", "idna", "undefined", "", "a\0"])
 def test_a_wrong_encoding_is_named(tmp_path, wrong):
     data = "имя,label\nа,б\nв,г\n".encode("koi8-r")
     assert refused(tmp_path, data, encoding=wrong).startswith(f"data.encoding: {wrong!r}")
