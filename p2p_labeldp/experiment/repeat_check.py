@@ -63,8 +63,8 @@ def check_seed(
         if added_encoding:
             raise ConfigurationError(
                 f"{resolved.config.data.encoding!r} given; the columns then differ from those of the saved run, whose"
-                " seed protects no label; give the encoding that it has used, which its notes name, or for a private"
-                f" run, name {resolved.config.data.csv!r} with --csv",
+                " seed protects no label; give the encoding that it has used, which its notes name, or run the table"
+                " itself",
                 field=ENCODING,
             )
         raise _other_table(resolved, "the columns differ from those of the saved run")

@@ -14,8 +14,8 @@ SAVE_AS_UTF8 = 'save the file as UTF-8: in Excel as "CSV UTF-8", in PowerShell w
 """The remedy for a file whose encoding no option names."""
 
 _MARKING = "p2p_labeldp.marking"
-_FIRST_LINE = re.compile(r"[^\r\n]*+[\r\n]?.?")
-"""With one more character, because UTF-16 can have its first zero byte after the line break."""
+_FIRST_LINE = re.compile(r"[^\0-\x08\n\r]++[\r\n]|[^\r\n]*+[\r\n]?.?")
+"""If it is empty or has control characters, also the next character, where UTF-16 can then have its first zero byte."""
 _FOREIGN_BYTES = re.compile("[\0\xff\udcff\ufffd]|\xef\xbb|\udcef\udcbb")  # byte order marks, as shells pass them on
 
 

@@ -61,6 +61,7 @@ EXCEPTIONS = {
         ("optional.nodes.node_checks.build_codec", "tag=", ANYONE),
     ],
     "it is part of the next command": [
+        ("data.user_tables.files.arrow_files._reasons_not_to_unpack", "--leave-out", "predict"),  # "for a run"
         ("cli.measure._plan_words", "--leaving --tolerated-loss", "measure"),
         ("cli.output.deployment_steps.with_kubernetes", "--for --ignore-errors --tail --timeout", "deploy"),
         ("cli.output.deployment_steps.for_kubernetes_learner", "--ignore-errors --prefix --tail", "deploy"),
@@ -88,6 +89,7 @@ EXCEPTIONS = {
         ("results.masked_rounds._ONLY_IF_DEMANDED", "--colluders", ANYONE),
     ],
     "it is chosen by the command or function that was called": [
+        ("data.user_tables.files.encodings._option", "--encoding", "examples invite"),  # by `without_option`
         ("config.repeats.", "--csv --seed --set data.csv data.label", ANYONE),
         ("config.conflicts.", "--set", ANYONE),
         ("data.user_tables.disclosure.disclosure_warnings._as_argument", "keep= settings=", ANYONE),
@@ -137,7 +139,7 @@ EXCEPTIONS = {
         ("results.verdict.other_mechanisms", "--engine --mechanism", "federate learner report federate() open_round()"),
     ],
     "`config.table_preview` examines a table for its hidden columns, and drops all messages": [
-        ("data.user_tables.", "--decimal --keep --leave-out --separator --sheet", "audit configs verify"),
+        ("data.user_tables.", "--decimal --encoding --keep --leave-out --separator --sheet", "audit configs verify"),
         ("data.user_tables.columns.", "--keep --leave-out", "predict"),
         ("data.user_tables.choices.about_unseen_cells", "--keep", "predict"),
         ("data.user_tables.disclosure.", "--keep --leave-out", "predict"),
