@@ -47,16 +47,17 @@ def converted(X: Any, reading: TableReading, *, decimal: str | None = None, othe
     Raises:
         ConfigurationError: A column is missing, or a row cannot be converted.
     """
+    index: Sequence[object] | None = index_of(X)
     if is_read_by_name(X, reading):
         if (features := _encoded_columns(X, reading)) is not None:
             return _unchanged(features)
-        names, columns, index = _tidy_names(X, reading), list(columns_of(X)), index_of(X)
+        names, columns = _tidy_names(X, reading), list(columns_of(X))
     else:
         array = _used_columns(array_of(X), reading)
         if _needs_no_conversion(array, reading):
             return _unchanged(array.astype(np.float64))
         columns = list(map(_with_truth_values, array.T.tolist(), reading.columns))
-        names, index = [column.name for column in reading.columns], index_of(X) or range(len(array))
+        names, index = [column.name for column in reading.columns], index or range(len(array))
     rows = _rows_of(names, columns, index)
     with renaming_field({FIELD: "X"}):
         new_rows = reading.apply(rows, decimal=decimal, others=others)

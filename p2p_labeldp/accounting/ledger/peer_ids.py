@@ -113,7 +113,7 @@ def _of_number(number: Any) -> int:
         raise _refusal(number, "each label needs the id of its owner")
     if number != int(number):
         raise _refusal(number, "a fraction changes with its precision, so give the ids as texts")
-    if isinstance(number, float | np.floating) and np.spacing(abs(number)) > 1:
+    if isinstance(number, float | np.floating) and abs(np.spacing(number)) > 1:
         raise _refusal(number, "a float of this size has lost digits, so read the ids as integers or texts")
     return int(number)
 
