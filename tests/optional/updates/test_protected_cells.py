@@ -143,7 +143,9 @@ def output_of(table, capsys, *options):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [[], ["--json"], ["--public-table=public.csv"]], ids=["text", "json", "public"])
+@pytest.mark.parametrize(
+    "options", [[], ["--json"], ["--public-table=public.csv", "--encoding=utf-8"]], ids=["text", "json", "public"]
+)
 def test_given_the_model_every_file_and_line_is_the_same(capsys, monkeypatch, caplog, recwarn, options):
     """The rounds are replaced by one fixed model, with cohorts and a duration that depend on the protected rows."""
 
