@@ -31,7 +31,8 @@ class Data(Section, frozen=True, kw_only=True):
 
     classes: Annotated[tuple[str, ...] | None, Texts()] = None
     """Possible values of the label, in order. Spellings that differ only in case or spaces count as one class. By
-    default the classes are read from the label column, which reveals that each of them occurs."""
+    default the classes are read from the label column, which reveals that each of them occurs. The class
+    ``(other)`` stands for all labels that are not named."""
 
     leave_out: Annotated[tuple[str, ...], Texts()] = ()
     """Columns of the table that are neither used nor published. docs/reference/reading-tables.md#how-columns-are-read
