@@ -49,7 +49,12 @@ def _until_spending(monkeypatch):
 @pytest.mark.medium
 @pytest.mark.usefixtures("_until_spending")
 @pytest.mark.parametrize(
-    "command", [RUN, [*LEARNER, "survey.toml"], [*LEARNER, "questions.csv", "--classes", "no,yes", "--clusters", "2"]]
+    "command",
+    [
+        RUN,
+        [*LEARNER, "survey.toml"],
+        [*LEARNER, "questions.csv", "--classes", "no,yes", "--keep", "alone", "--clusters", "2"],
+    ],
 )
 def test_commands_say_it_once_before_the_round(capsys, command):
     with pytest.raises(Spending):
@@ -129,7 +134,7 @@ def test_groups_get_a_remedy_of_their_own(caplog):
 def test_a_few_invented_rows_are_judged_by_the_people_who_could_come(capsys, rows, is_mixed):
     Path("few.csv").write_text(f"age,alone\n{rows}")
     with pytest.raises(Spending):
-        main([*LEARNER, "few.csv", "--classes", "no,yes", "--peers", "200"])
+        main([*LEARNER, "few.csv", "--classes", "no,yes", "--keep", "alone", "--peers", "200"])
     assert ("may mix 'alone'" in capsys.readouterr().err) == is_mixed
 
 
