@@ -59,12 +59,13 @@ def names_of(X: Any, rows: int) -> list[str]:
     """Returns the names of the columns. Those of an array are x0, x1 and so on. Refuses another number of rows."""
     if X is None:
         return []
-    if isinstance(X, Mapping):
-        names, lengths = list(X), {len(column) for column in X.values()}
+    if names := _keys_of(X):
+        lengths = {len(X[key]) for key in names}
+    elif hasattr(X, "columns"):
+        names, lengths = list(X.columns), {len(X)}
     else:
         shape = X.shape if hasattr(X, "shape") else _as_array(X).shape
-        names = list(getattr(X, "column_names", getattr(X, "columns", ())))  # Arrow's `columns` are the values
-        names, lengths = names or [f"x{i}" for i in range(int(np.prod(shape[1:])))], set(shape[:1])
+        names, lengths = [f"x{i}" for i in range(int(np.prod(shape[1:])))], set(shape[:1])
     if lengths != {rows}:
         given = f"{min(lengths - {rows})} rows" if lengths else reprlib.repr(X)
         raise ConfigurationError(f"{given} given for {rows} labels; one row for each label is needed", field="X")
@@ -89,8 +90,8 @@ def read(X: Any, names: Sequence[str], labels: Ids) -> PublicColumns:
     """Returns the columns of ``X``, which has these ``names_of`` its columns."""
     if hasattr(X, "tocsc"):
         return _of_sparse(X, labels)
-    if isinstance(X, Mapping):
-        return _of_columns(X.values(), names, labels)
+    if keys := _keys_of(X):
+        return _of_columns((X[key] for key in keys), names, labels)
     try:
         features = np.asarray(X, dtype=np.float64).reshape(len(labels), len(names))
     except (TypeError, ValueError):
@@ -98,6 +99,15 @@ def read(X: Any, names: Sequence[str], labels: Ids) -> PublicColumns:
     if not np.isfinite(features).all():
         return _of_columns(features.T, names, labels)
     return PublicColumns(features=np.asfortranarray(features), names=names, labels=labels)  # checks read whole columns
+
+
+def _keys_of(X: Any) -> list[Any]:
+    """Returns the keys of a table that NumPy does not read as rows of cells: a mapping, records or a table of Arrow."""
+    if hasattr(X, "loc") or hasattr(X, "tocsc"):  # a frame has an attribute for each column; a DOK matrix is a mapping
+        return []
+    if isinstance(X, Mapping):
+        return list(X)
+    return list(getattr(getattr(X, "dtype", None), "names", None) or getattr(X, "column_names", ()))
 
 
 def _as_array(X: Any) -> npt.NDArray[Any]:
@@ -138,7 +148,7 @@ def _of_sparse(X: Any, labels: Ids) -> PublicColumns:
     matrix.data = _finite(matrix.data)
     matrix.sum_duplicates()
     matrix.eliminate_zeros()
-    has_value = (matrix != 0).astype(np.float64)
+    has_value = abs(matrix.sign())
     scores = (_explained_by_label(matrix, labels), _explained_by_label(has_value, labels), np.diff(matrix.indptr))
     columns = np.unique(np.concatenate([np.argsort(score)[-_SPARSE_COLUMNS:] for score in scores]))
     rows = np.sort(np.random.default_rng(0).permutation(len(labels))[:_SPARSE_ROWS])

@@ -19,6 +19,7 @@ from p2p_labeldp.api import explained_groups, public_columns, telling_order
 from p2p_labeldp.api.public_columns import PublicColumns
 from p2p_labeldp.data.clustering import Floats, Ids
 from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
+from p2p_labeldp.data.user_tables.columns.label_column import MIN_NAMED
 from p2p_labeldp.data.user_tables.disclosure import equal_rows, release_questions
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, UNPROTECTED, row_hashes
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import revealed_by_groups
@@ -26,7 +27,6 @@ from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import counted
 
-_LEAST_CLASS = 5  # rows
 _LEAST_COPIES = 5
 _COPIED_SHARE = 0.05  # of the rows of a class; many real tables have a few equal rows
 _OTHER_LABELS = 0.25  # equal rows with different labels, as a share of those among strangers
@@ -102,7 +102,8 @@ def check_group_order(groups: Any, X: Any) -> None:
 def without_index(X: Any) -> Any:
     """Returns the rows without their index, which a shuffle carries along, so that it shows their earlier order."""
     if hasattr(X, "coords") and hasattr(X, "drop_vars"):  # xarray
-        return X.drop_vars([name for name, values in X.coords.items() if X.dims[0] in values.dims])
+        rows = next(iter(X.sizes))
+        return X.drop_vars([name for name, values in X.coords.items() if rows in values.dims])
     return X.reset_index(drop=True) if hasattr(X, "reset_index") else X
 
 
@@ -118,10 +119,10 @@ def _about_order(labels: Ids) -> list[Finding]:
 
 
 def _about_rare_classes(classes: npt.NDArray[Any] | None, labels: Ids) -> list[Finding]:
-    if classes is None or not (rare := classes[np.bincount(labels) < _LEAST_CLASS].tolist()):
+    if classes is None or not (rare := classes[np.bincount(labels) < MIN_NAMED].tolist()):
         return []
     which = f"the classes {reprlib.repr(rare)} have" if rare[1:] else f"the class {reprlib.repr(rare[0])} has"
-    problem = f"{which} fewer than {_LEAST_CLASS} rows, and the result would show that somebody has such a label"
+    problem = f"{which} fewer than {MIN_NAMED} rows, and the result would show that somebody has such a label"
     return [_question(f"{problem}; join rare classes, or give classes=[...] with all that were possible", "y")]
 
 

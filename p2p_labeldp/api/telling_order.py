@@ -60,7 +60,7 @@ def _unusual_runs(places: _Places, rows: int, distance: int, chance: float) -> i
     """
     steps, start = np.divmod(places, distance)
     reordered = np.sort(start * (rows // distance) + np.minimum(start, rows % distance) + steps)
-    runs = 1 + np.count_nonzero(np.diff(reordered) > 1)
+    runs = 1 + int(np.count_nonzero(np.diff(reordered) > 1))
     gaps = rows - len(places) + 1  # in which a run can lie
     expected = len(places) * gaps / rows
     limit = chance / (distance * (distance + 1)) / 2  # these shares add up to 1 over all distances and both directions
