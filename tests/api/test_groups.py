@@ -73,8 +73,8 @@ def test_a_few_processes_give_the_reports_of_the_population_engine(mechanism):
 @pytest.mark.parametrize("features", [X, FRAME], ids=["array", "frame"])
 def test_rows_without_a_label_need_no_group(features):
     has_label = np.arange(60) % 10 > 0
-    with pytest.warns(UserWarning, match="6 rows without a label"):
-        check_clusters(simulate(X=features, y=np.where(has_label, Y, None), groups=np.where(has_label, GROUPS, None)))
+    given = {"y": np.where(has_label, Y, None), "groups": np.where(has_label, GROUPS, None)}
+    check_clusters(simulate(X=features, **given, settings={"data.leave_out": ["rows without a label"]}))
 
 
 def test_a_group_that_is_held_out_whole_gets_no_cluster():
