@@ -41,7 +41,10 @@ class Usefulness(Enum):
 
 
 class ClassHits(msgspec.Struct, frozen=True, kw_only=True):
-    """Number of held-out rows of one class, and how many of them the model predicts correctly."""
+    """Number of held-out rows of one class, and how many of them the model predicts correctly.
+
+    Both are estimates if the result has ``accuracy.epsilon``.
+    """
 
     label: str
     """Name of the class."""
@@ -67,7 +70,7 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     advice: list[str]
     """Suggestions for getting a better model; empty if the model is useful."""
     risk: RiskFigures | None = None
-    """Ranking and calibration; only for a user's table with two classes, if the held-out rows have both."""
+    """Ranking and calibration; only for a user's table with two classes, if the counts show rows of both."""
     plain_advice: dict[str, str] | None = None
     """The words of the report page for each ``advice`` that names an option."""
     constant_interval: tuple[float, float] | None = None
