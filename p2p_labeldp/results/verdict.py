@@ -222,8 +222,8 @@ def _skill(rows: Integers, correct: Integers, noise: float) -> tuple[float, floa
     # One row of each outcome is added, so that 3 of 3 is not taken for certain.
     shares = (correct + 1) / (rows + 2)
     sampling = float((shares * (1 - shares) / (rows + 2)).sum())
-    # The hits and the misses of a class have about half of the noise each.
-    from_noise = float((noise / 2 * (shares**2 + (1 - shares) ** 2) / rows**2).sum())
+    # The hits and the misses of a class have about half of the noise each. No share has a variance above 1/4.
+    from_noise = float(np.minimum(noise / 2 * (shares**2 + (1 - shares) ** 2) / rows**2, 0.25).sum())
     skill = (float((correct / rows).mean()) - 1 / count) / (1 - 1 / count)
     return skill, math.sqrt(squared_margin(sampling, from_noise)) / (count - 1)
 

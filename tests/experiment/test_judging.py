@@ -11,8 +11,6 @@ from p2p_labeldp.experiment import judging
 from p2p_labeldp.reports import privacy_answer, summary
 from p2p_labeldp.results import held_out_counts
 
-pytestmark = pytest.mark.medium
-
 
 def table(classes=2, rows=300):
     rng = np.random.default_rng(0)

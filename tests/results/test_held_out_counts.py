@@ -68,7 +68,6 @@ def test_a_cell_has_one_prediction_and_all_rows_with_its_scores():
     assert all(len(set(cells[risks == risk])) == 1 for risk in set(risks))
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize("classes", [2, 3, 19])
 def test_no_noise_gives_an_impossible_figure(classes):
     rng, noise = np.random.default_rng(0), random.Random(0)
@@ -122,7 +121,6 @@ def test_the_figures_of_two_classes_are_nearly_unbiased_and_their_intervals_cove
     assert np.mean([one.auc.value for one in figures]) == pytest.approx(true_auc, abs=0.025)
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize(("classes", "rows", "epsilon"), [(3, 120, 0.5), (19, 140, 1.0)])
 def test_the_accuracy_of_more_classes_is_nearly_unbiased_and_its_interval_covers(classes, rows, epsilon):
     rng, noise = np.random.default_rng(0), random.Random(0)

@@ -4,7 +4,6 @@ import asyncio
 from contextlib import closing
 from dataclasses import replace
 
-import pytest
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
 from support.rounds.socket_round import LEARNER, parties
@@ -20,7 +19,6 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.results import held_out_counts
 from p2p_labeldp.runtime.address import Address
 
-pytestmark = pytest.mark.slow
 SETTINGS = ["exchange.quorum=3", "network.gossip_period=0.2", "learner.method=risk"]
 
 
