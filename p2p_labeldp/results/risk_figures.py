@@ -170,6 +170,7 @@ def _rank_weights(counts: HeldOutCounts) -> Floats:
     """
     from scipy.stats import rankdata
 
+    assert counts.scores is not None
     assert counts.cells is not None
     ranks = rankdata(counts.scores) - (len(counts) + 1) / 2
     sizes = np.bincount(counts.cells)
