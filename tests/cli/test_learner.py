@@ -91,9 +91,9 @@ def test_wrong_source_is_refused(capsys, arguments, text):
     assert text in capsys.readouterr().err.splitlines()[-1]
 
 
-def test_column_with_the_classes_gets_a_warning_even_if_quiet(monkeypatch, capsys):
+def test_kept_column_with_the_classes_gets_a_warning_even_if_quiet(monkeypatch, capsys):
     terminate_when_open(monkeypatch)
-    assert learner("features.csv", "--classes", "A,B", "--quiet") == 143
+    assert learner("features.csv", "--classes", "A,B", "--keep", "ward", "--quiet") == 143
     assert "warning: column 'ward' holds the classes" in capsys.readouterr().err
 
 

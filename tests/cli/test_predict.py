@@ -38,6 +38,7 @@ def run(tmp_path_factory):
     file = directory / "people.csv"
     file.write_text(table(["age", "sex", "crp", "ward", "state"], rows))
     arguments = ["--label", "state", "--engine", "population", "--epsilon", "4", "--out", str(directory / "out")]
+    arguments += ["--keep", "age", "--keep", "crp"]
     assert main(["run", str(file), *arguments, "--quiet", "--json"]) == 0
     return str(directory / "out")
 

@@ -163,7 +163,7 @@ def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy
     gaps = [",".join("" if i % 20 == j else str(i * (j + 3) % 97) for j in range(9)) for i in range(len(lines))]
     names = ",".join([*"abcdefgh", "zip"])
     Path("t.csv").write_text("\n".join(map(",".join, zip([names, *gaps], [header, *lines], strict=True))))
-    said = deploy("compose", *TABLE, "--shards", "2")
+    said = deploy("compose", *TABLE, "--shards", "2", "--keep", "zip")
     assert said[2].startswith("note: public columns: a, b, c, ")
     assert "'zip' may identify a person" in said[1]  # after the note that the classes become public
     assert said[-1].startswith("warning: one shard holds")
