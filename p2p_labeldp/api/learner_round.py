@@ -326,7 +326,7 @@ async def _first_plan(source: ArraySource, key: str | Path | None) -> tuple[Publ
     """Returns the table and its plan under today's rules. If they refuse it, only a stored round can give a plan."""
     try:
         table = await asyncio.to_thread(source.table)
-        if table.questions and source.resolved.entry.pipeline != "updates" and _stored_round(key) is None:
+        if table.questions and _stored_round(key) is None:
             release_questions.refuse(table.questions, field="features")
         array_warnings.warn([*(question.wording for question in table.questions), *table.warnings], UserWarning)
         return table, await asyncio.to_thread(source.plan, table=table)

@@ -18,7 +18,8 @@ from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
-from p2p_labeldp.data.user_tables.findings import about_several_rows
+from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, check_number, renaming_field, warn_caller
 from p2p_labeldp.optional.updates import (
@@ -67,7 +68,7 @@ class Federated(Tabular):
 
 _SEED = Default(0)
 _DATA = DefaultText("updates")
-_KEYS_OF_ROWS = ("data.test_share", "data.peers", "data.leave_out")
+_KEYS_OF_ROWS = ("data.test_share", "data.peers", "data.leave_out", "data.keep")
 _ENGINE = DefaultText("population")
 
 
@@ -120,7 +121,9 @@ def federate(
         has baselines from all rows.
 
     Raises:
-        ConfigurationError: A value is out of range, a key is unknown, or no rows are named as public.
+        ConfigurationError: A value is out of range, a key is unknown, or no rows are named as public. Without a seed
+            also if the unprotected rows have a question, such as a code like 999.
+        PrivacyError: Without a seed, the held-out rows show that a person has several rows.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -159,14 +162,25 @@ def federate(
         if public is None:
             consent.require(resolved, is_file=False)
         share = table_split.share_of(config, has_public=public is not None)
-        keep = kept_in(X, resolved)
-        own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed, keep=keep)
-    with renaming_field(resolved.names):
+        own, values = given_rows.split(
+            X,
+            y,
+            public=public,
+            classes=classes,
+            share=share,
+            seed=seed,
+            keep=kept_in(X, resolved),
+            leave_out_unlabelled=UNLABELLED_ROWS in config.data.leave_out,
+        )
+    of_rows = {} if X is None else {"data.csv": "X" if public is None else "public", "data.label": "y"}
+    with renaming_field(resolved.names | of_rows):
         prepared = preparation.prepare_resolved(resolved, engine=engine, own=own)
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
-    warn_caller(() if prepared.own is None else prepared.own.left_out, UserWarning)
-    warn_caller(about_several_rows(prepared.notes), PrivacyWarning)
+    if prepared.own is not None:  # only a seeded run gets here with a question
+        questions = [one for one in prepared.own.remarks_with(prepared.own.findings) if one.stops_release]
+        warn_caller((for_python(one.wording) for one in questions if one.kind == DISCLOSURE), PrivacyWarning)
+        warn_caller(prepared.own.left_out, UserWarning)
     masking.refuse_masks(config)
     prepared.check_processes()
     played = experiment.play(prepared)

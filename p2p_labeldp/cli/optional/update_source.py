@@ -40,7 +40,7 @@ class UpdateSource(SourceKind):
         signed: Clustering | None,
         is_new: bool,
     ) -> PublicRun:
-        return of_learner(asked, say, label=label)
+        return of_learner(asked, say, label=label, is_new=is_new)
 
 
 def refuse_clusters(options: TableOptions) -> None:
@@ -49,7 +49,7 @@ def refuse_clusters(options: TableOptions) -> None:
     refuse_given(of_clusters, "given, but private updates have no clusters; leave it out")
 
 
-def prepared(source: Subject, say: Callable[[str], None], *, brief: bool = False) -> Prepared:
+def prepared(source: Subject, say: Callable[[str], None], *, brief: bool = False, is_new: bool = True) -> Prepared:
     """Reads labelled data, and says which rows are not protected. No line depends on a protected row.
 
     With ``brief``, many notes on how columns are read become one line.
@@ -61,7 +61,7 @@ def prepared(source: Subject, say: Callable[[str], None], *, brief: bool = False
 
     try:
         with renaming_field(source.options):
-            prepared_run = public_run.prepared_for(source.resolved)
+            prepared_run = public_run.prepared_for(source.resolved, is_new=is_new)
     except UnsettledTable as exc:
         raise table_notes.unsettled(exc) from exc
     for note in prepared_run.brief_notes if brief else prepared_run.notes:
@@ -72,26 +72,26 @@ def prepared(source: Subject, say: Callable[[str], None], *, brief: bool = False
     return prepared_run
 
 
-def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None = None) -> PublicRun:
+def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None, is_new: bool) -> PublicRun:
     """Returns the run of a configuration, or of a public table, which has labels only if ``data.label`` is set.
 
-    ``label`` names the label of a table that has none.
+    ``label`` names the label of a table that has none. A run that ``is_new`` stops at an open question.
     """
     from p2p_labeldp.experiment.real_round import public_round
     from p2p_labeldp.optional.updates import public_run
     from p2p_labeldp.optional.updates.public_rows import PublicRows
 
     if not source.own:
-        return public_run.of(prepared(source, say))
+        return public_run.of(prepared(source, say, is_new=is_new))
     config = source.config
     data = source.config.data
     with renaming_field({**source.options, "data.csv": "TABLE"}):
         if "data.label" in source.resolved.typed:
             refuse_given({"label": label}, "given together with data.label, which names the label too; leave it out")
-            public = PublicRows.of_table(source.title, label=data.label or "", choices=choices_of(data))
+            public = PublicRows.of_table(source.title, label=data.label or "", choices=choices_of(data), is_new=is_new)
             public_round.warn_of_published_cells(public.reading, public.features, say)
         else:
-            rows, reading = public_round.read_features(config, say=say, label=label)
+            rows, reading = public_round.read_features(config, say=say, label=label, is_new=is_new)
             public = PublicRows.of(reading, rows, (), "public rows")
         run = public_run.of_public_rows(source.resolved, public)
     say(f"note: {public.declaration}")

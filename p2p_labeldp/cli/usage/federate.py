@@ -23,9 +23,10 @@ the model, privatises the update's direction and norm, and sends it encrypted. T
 them up, divides by the expected number of updates, adds Gaussian noise and changes the model.
 
 With a table of your own, features and labels are both protected, and there is no seed unless you give one. Classes,
-categories, scales and the verdict come from rows that are not protected, which you must name: give --public-table, or
-if the people in your table have agreed, hold some of them out with --set data.test_share=0.2. The number of rounds and
-the step are chosen from the size of the table. --out saves the model for `predict`, `verify` and `report`.
+categories, scales and the verdict come from rows that are not protected, which you must name. Give them with
+--public-table. Or, if the people in your table have agreed, hold some of them out with --set data.test_share=0.2. The
+number of rounds and the step are chosen from the size of the table. --out saves the model for `predict`, `verify` and
+`report`.
 
 By default each peer is a process. The other engines run the same rounds in memory or as arrays; the same seed gives the
 same model. Without --engine, a table with too many rows for processes runs on another engine, and a note says so.

@@ -47,7 +47,7 @@ from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.data.user_tables.disclosure import repeated_people
 from p2p_labeldp.data.user_tables.files.records import check_features
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, about_several_rows, quoted, saved_notes
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import UserTable, look_at
 from p2p_labeldp.data.user_tables.table_reading import TableReading
@@ -85,7 +85,7 @@ def examined(
     """Reads unprotected rows as a table. Its ``reading`` also has the user's ``--read`` for texts that they lack.
 
     In the ``recoded`` columns, the texts of ``--read`` are replaced only in the protected rows. If the rows
-    ``are_held_out``, people who repeat in them do so in the protected rows too, so that warning stays.
+    ``are_held_out``, people who repeat in them do so in the protected rows too, so that question stays.
 
     Raises:
         ConfigurationError: The rows are ambiguous (``UnsettledTable``), or have no column of this name.
@@ -115,8 +115,7 @@ def examined(
         if one.open or one.kind not in _ABOUT_LABELS
     ]
     if are_held_out:
-        repeats = about_several_rows(one.saved or one.text for one in look.findings)
-        findings += [Finding(text=repeated_people.for_sample(text), kind="disclosure") for text in repeats]
+        findings += repeated_people.for_sample(look.findings)
     findings += [Finding(text=f"left out {name!r}: it numbers the rows", kind="left out") for name in numbering]
     if look.table is None or look.table.reading is None:
         raise UnsettledTable(findings)

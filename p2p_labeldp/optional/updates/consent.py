@@ -15,7 +15,7 @@ from p2p_labeldp.config import pipelines
 from p2p_labeldp.config.origins import ValueOrigin
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.saved_runs import SavedSettings
-from p2p_labeldp.data.user_tables import kept_reading
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.optional.updates import table_split
 from p2p_labeldp.results import saved_model
@@ -30,8 +30,6 @@ def require(resolved: Resolved, *, is_file: bool = True) -> None:
     Unless the table ``is_file``, a Python caller has given its rows, without public ones.
     """
     if not resolved.is_private or resolved.config.updates.public_table is not None or _is_share_named(resolved):
-        return
-    if kept_reading.current() is not None:  # a learner resumes its run, whose peers have the scales already
         return
     saved = resolved.source.saved
     if is_file and saved is not None and _has_rows_of(saved, resolved):
@@ -87,4 +85,5 @@ def _refusal(resolved: Resolved, *, is_file: bool) -> ConfigurationError:
         + f", or if your table's people have agreed, make a random {100 * share:g} % of it public with "
         + Wording(f"--set {_SHARE}={share:g}", python=f"settings={{{_SHARE!r}: {share:g}}}"),
         field=_SHARE,
+        code=release_questions.BEFORE_RELEASE,
     )

@@ -11,13 +11,14 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables import Choices, TableReading, divided_rows, protected_rows, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
-from p2p_labeldp.data.user_tables.columns import label_column
+from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
+from p2p_labeldp.data.user_tables.columns import label_column, missing_codes
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, repeated_people
+from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions, repeated_people
 from p2p_labeldp.data.user_tables.files.table_layout import unique
-from p2p_labeldp.data.user_tables.findings import Finding, about_several_rows
+from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import rows_of
 from p2p_labeldp.errors import ConfigurationError
@@ -35,10 +36,12 @@ def split(
     share: float,
     seed: int | None,
     keep: tuple[str, ...] = (),
+    leave_out_unlabelled: bool = False,
 ) -> tuple[TableSplit, list[Any]]:
     """Holds out a ``share`` of the rows, or takes the ``public`` features and labels in their place.
 
-    Returns the rows, and the classes as the values that the caller uses for them. ``keep`` is as in ``Choices``.
+    Returns the rows, and the classes as the values that the caller uses for them. The last two arguments are as in
+    ``user_tables.from_arrays``.
 
     Raises:
         ConfigurationError: The shapes do not match, or the unprotected rows are ambiguous or too few.
@@ -53,7 +56,7 @@ def split(
     else:
         public_table, public_labels = _convert_features_and_labels(*public, is_frame, "public")
     names = None if classes is None else tuple(map(text_of, classes))
-    choices = Choices(classes=names, decimal=".", keep=keep)
+    choices = Choices(classes=names, decimal=".", keep=keep, leave_out=(UNLABELLED_ROWS,) * leave_out_unlabelled)
     if is_frame:
         label = unique([*table.names, "y"])[0][-1]  # a feature can be called y
         public_table = replace(public_table, categorical=table.categorical)  # declared types, and no private cell
@@ -62,6 +65,9 @@ def split(
         divided = table_split.of_rows(public_rows, private_rows, label=label, choices=choices, source=source)
     else:
         divided = _of_arrays(public_table, public_labels, table[order], labels[order], choices, source)
+    if not leave_out_unlabelled:
+        lost = label_column.about_lost_class(list(map(text_of, public_labels)), name="y", classes=names)
+        divided = replace(divided, findings=(*lost, *divided.findings))
     class_values = map(_without_type, public_labels.tolist()) if classes is None else classes
     values_by_name = {normalised(text_of(value)): value for value in class_values}
     return divided, [values_by_name[normalised(name)] for name in divided.public.reading.classes]
@@ -108,24 +114,26 @@ def _of_arrays(
     with table_split.naming(source, len(known)):
         indices, space, _ = label_column.labels(list(map(text_of, known_labels)), name="y", classes=choices.classes)
     public = PublicRows.of_arrays(known[indices >= 0], indices[indices >= 0], classes=space.classes, source=source)
-    rows = Rows(names=["y"], columns=[Cells.of(map(text_of, labels))], separator="", notes=[])
-    encoded = protected_rows.labels_of(rows, public.reading, choices=choices, otherwise=public.commonest)
+    rows = Rows(names=["y"], columns=[Cells.of(map(text_of, labels))], separator="", notes=[], lines=range(len(labels)))
+    rows = protected_rows.taking_part(rows, label="y", choices=choices)
     warnings = table_split.about_unlabelled(int((indices < 0).sum()), public, choices)
     return TableSplit(
         public=public,
-        features=filled(features, public.reading),
-        labels=encoded,
-        findings=_about_repeated_people(public) if source == "held-out rows" else (),
+        features=filled(features[rows.lines], public.reading),
+        labels=protected_rows.labels_of(rows, public.reading, choices=choices, otherwise=public.commonest),
+        findings=_findings_on(public, keep=choices.keep),
         left_out=tuple(warnings),
     )
 
 
-def _about_repeated_people(held_out: PublicRows) -> tuple[Finding, ...]:
-    """People who repeat in the held-out rows do so in the protected rows too, which are not examined."""
-    warnings = disclosure_warnings.about_repeats(np.array(held_out.features), held_out.reading.features)
-    return tuple(
-        Finding(text=repeated_people.for_sample(text), kind="disclosure") for text in about_several_rows(warnings)
-    )
+def _findings_on(public: PublicRows, *, keep: tuple[str, ...]) -> tuple[Finding, ...]:
+    """Looks for codes such as 999, and in held-out rows also for several rows of one person."""
+    features, names = np.array(public.features), public.reading.features
+    kept = release_questions.kept_names(keep, names)
+    findings = list(missing_codes.in_array(features, names, kept=kept, python="data.keep"))
+    if public.source == "held-out rows":
+        findings += repeated_people.for_sample(disclosure_warnings.repeats_in_array(features, names, kept=kept))
+    return tuple(findings)
 
 
 def numbers(given: Any, field: str) -> Floats:

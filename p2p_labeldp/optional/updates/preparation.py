@@ -207,16 +207,24 @@ def prepare(
 
 
 def prepare_resolved(
-    resolved: Resolved, *, engine: str, data_directory: str | None = None, own: TableSplit | None = None
+    resolved: Resolved,
+    *,
+    engine: str,
+    data_directory: str | None = None,
+    own: TableSplit | None = None,
+    is_new: bool = True,
 ) -> Prepared:
-    """Calls ``prepare``. What the program chose for a saved run is chosen again if the data or the peers differ."""
+    """Calls ``prepare``. What the program chose for a saved run is chosen again if the data or the peers differ.
+
+    A private release that ``is_new`` needs the user's ``consent``, and answers to the questions about its table.
+    """
     config, given, saved = resolved.config, resolved.fixed_updates, resolved.source.saved
 
     def read(settings: Config) -> tuple[int, TableReading]:
         table = table_split.of_config(settings, seed=resolved.seed)
         return len(table.split(settings.data.peers).train_labels), table.public.reading
 
-    if own is None:
+    if own is None and is_new:
         consent.require(resolved)
     repeat_check.check_seed(resolved, read)
     if saved is not None and saved.origins and config.data.csv and resolved.has_other_data(read(config)[0]):
@@ -228,6 +236,8 @@ def prepare_resolved(
     prepared = prepare(config, engine=engine, seed=resolved.seed, data_directory=data_directory, given=given, own=own)
     if not resolved.is_private:
         return prepared
+    if is_new and prepared.own is not None:
+        prepared.own.check_release()
     limited = given_limits.applied(resolved, prepared.config, rows=len(prepared.study), public=prepared.public)
     if limited == prepared.config:
         return prepared

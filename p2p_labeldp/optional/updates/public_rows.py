@@ -19,6 +19,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, findings, protected_rows, unused_readings
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import plain_words
 
@@ -79,13 +80,23 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
         return msgspec.structs.replace(public, columns_to_keep=findings.columns_to_keep(table.findings))
 
     @classmethod
-    def of_table(cls, path: str | Path, *, label: str, choices: Choices | None = None) -> PublicRows:
-        """Reads a public table with labels, or raises ``ConfigurationError``."""
+    def of_table(
+        cls, path: str | Path, *, label: str, choices: Choices | None = None, is_new: bool = False
+    ) -> PublicRows:
+        """Reads a learner's table with labels.
+
+        Raises:
+            ConfigurationError: The table cannot be read, or the run ``is_new`` and the table has an open question.
+        """
         options = choices or Choices()
         rows = user_tables.read(path, choices=options, label=label)
         table = protected_rows.examined(rows, label=label, choices=options)
         unused_readings.warn(options, rows, table.columns, table.findings)
-        return cls.of_examined(table, "public rows")
+        public = cls.of_examined(table, "public rows")
+        if is_new:
+            of_cells = release_questions.of_public_table(public.reading, table.features, keep=options.keep)
+            release_questions.refuse([*table.findings, *of_cells])
+        return public
 
     @classmethod
     def of_arrays(

@@ -108,10 +108,10 @@ def check_deployable(config: Config) -> None:
         )
 
 
-def prepared_for(resolved: Resolved) -> preparation.Prepared:
+def prepared_for(resolved: Resolved, *, is_new: bool) -> preparation.Prepared:
     """Reads the data of a configuration as ``federate`` does without a seed."""
     check_deployable(resolved.config)
-    return preparation.prepare_resolved(resolved, engine=_ENGINE)
+    return preparation.prepare_resolved(resolved, engine=_ENGINE, is_new=is_new)
 
 
 def of(prepared: preparation.Prepared) -> PublicRun:

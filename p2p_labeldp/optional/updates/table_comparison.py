@@ -57,7 +57,10 @@ def look(protected: str, public: str, *, label: str, choices: Choices) -> Look:
             findings += _find_mismatch(column.name, cells, column.values(cells)[1], what, remedy)
         else:
             findings += _check_categories(column, cells)
-    findings += [Finding(text=remark, kind="public table") for remark in split.remarks_with(split.findings)]
+    findings += [
+        Finding(text=one.wording, kind="public table", open=one.stops_release)
+        for one in split.remarks_with(split.findings)
+    ]
     only_own = (name for name in own.rows.names if pair.public.rows.find(name) is None)
     left_out = [ColumnSummary(name=name, kind="left out", why="the public table lacks it") for name in only_own]
     return Look(rows=own.rows, label=reading.label, columns=(*examined.columns, *left_out), findings=tuple(findings))

@@ -27,9 +27,10 @@ from p2p_labeldp.data.user_tables import (
     table_pairs,
     unused_readings,
 )
-from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
+from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, UNLABELLED_ROWS, about_unseen_cells
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.data.user_tables.columns.label_column import CLASSES_OPTION
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.divided_rows import Words
 from p2p_labeldp.data.user_tables.findings import LOST_BY_PANDAS, Finding, left_out_warnings, merged
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
@@ -50,7 +51,7 @@ class TableSplit:
         public: The unprotected rows, and the encoding that was taken from them.
         features: Finite features of the protected rows, in a random order, shape (n, d).
         labels: Their classes as indices, shape (n,).
-        remarks: Notes on the two tables, for the screen.
+        remarks: Findings on the two tables as a whole, for the screen.
         findings: How the unprotected rows were read, for the screen. They can name lines.
         left_out: Warnings for a Python caller about columns that are not used, and unprotected rows without a label.
     """
@@ -58,7 +59,7 @@ class TableSplit:
     public: PublicRows
     features: Floats
     labels: npt.NDArray[np.uint8]
-    remarks: tuple[str, ...] = ()
+    remarks: tuple[Finding, ...] = ()
     findings: tuple[Finding, ...] = ()
     left_out: tuple[str, ...] = ()
 
@@ -83,11 +84,16 @@ class TableSplit:
             f" The command `{look}` shows such cells, and lines such as totals, to the table's owner.",
             python=" The table's owner can find such cells with value_counts() of pandas.",
         )
-        return [self.public.declaration, *self.remarks_with(findings), fixed]
+        return [self.public.declaration, *(finding.wording for finding in self.remarks_with(findings)), fixed]
 
-    def remarks_with(self, findings: Sequence[Finding]) -> list[str]:
+    def remarks_with(self, findings: Sequence[Finding]) -> list[Finding]:
         """Returns the ``remarks``, followed by these findings about the unprotected rows."""
-        return [*self.remarks, *(f"in the {self.public.source}: " + finding.wording for finding in findings)]
+        where = f"in the {self.public.source}: "
+        return [*self.remarks, *(replace(finding, text=where + finding.wording) for finding in findings)]
+
+    def check_release(self) -> None:
+        """Refuses a private release while a question is open. None depends on a protected cell."""
+        release_questions.refuse(self.remarks_with(self.findings))
 
     def split(self, peers: int | None) -> Split:
         """Returns the rows of the first ``peers`` peers, by default all, with the public rows for testing."""
@@ -164,7 +170,11 @@ def of_pair(pair: table_pairs.TablePair, *, label: str) -> tuple[TableSplit, Use
     split = _encode_rows(
         table, protected.rows, choices=protected.choices, source="public rows", form=pair.number_form(table.reading)
     )
-    return replace(split, remarks=tuple(pair.notes)), table
+    remarks = [Finding(text=note) for note in pair.notes]
+    if protected.rows.may_hide_cells:
+        unseen = about_unseen_cells(are_kept=HIDDEN_ROWS in protected.choices.keep)
+        remarks.append(replace(unseen, text=f"in {protected.name}: " + unseen.wording))
+    return replace(split, remarks=tuple(remarks)), table
 
 
 def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, source: Source) -> TableSplit:

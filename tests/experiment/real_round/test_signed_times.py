@@ -159,3 +159,4 @@ def test_a_run_that_an_earlier_version_began_with_the_default_share_is_resumed(l
         assert learner("run.toml")[0] == STOPPED
     status, messages = learner("run.toml")
     assert (status, "it resumes its run" in messages) == (STOPPED, True), messages
+    assert "warning" not in messages

@@ -129,11 +129,6 @@ def repeats_in_array(
     return [*by_codes, *_equal_rows(features.T, hashes)]
 
 
-def about_repeats(features: npt.NDArray[np.float64], names: Sequence[str]) -> list[str]:
-    """Returns the sentences of ``repeats_in_array``, without the advice on ``keep``."""
-    return [finding.saved or finding.text for finding in repeats_in_array(features, names)]
-
-
 def named_like_the_label(columns: Iterable[str], label: str) -> list[str]:
     """Returns a warning for each column whose name contains that of the label column."""
     advice = remedies.remedy(": remove it with --leave-out", python=": remove it from X")

@@ -7,6 +7,8 @@ labels. The warning is saved with the notes of a result, where ``findings.about_
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 
 import numpy as np
 import numpy.typing as npt
@@ -17,8 +19,9 @@ from p2p_labeldp.data.user_tables.columns.feature_columns import Features
 from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, PERSON_WORDS, is_numbered, words
 from p2p_labeldp.data.user_tables.disclosure import person_codes
 from p2p_labeldp.data.user_tables.disclosure.person_codes import PublicColumn
-from p2p_labeldp.data.user_tables.findings import SEVERAL_ROWS
+from p2p_labeldp.data.user_tables.findings import SEVERAL_ROWS, Finding, about_several_rows
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.user_io.remedies import Wording, for_python, plainly
 
 _OTHER_ID = re.compile(
     rf"(^|_)({PERSON_WORDS}_?(id|code|name|en)?|u?subjid|[pseu]?id|pt_?id|[gu]uid|study_?(id|no|nr|number)"
@@ -68,9 +71,18 @@ def _warning(name: str, most_rows: int, traits: Iterable[str] = ()) -> str:
     return f"{name!r} repeats, up to {most_rows} rows for one value{evidence}: {SEVERAL_ROWS}"
 
 
-def for_sample(warning: str) -> str:
-    """Returns a warning about held-out rows without its number, which is larger in the whole table."""
-    return re.sub(r" repeats, up to \d+ rows for one value", " repeats", warning)
+def for_sample(findings: Iterable[Finding]) -> list[Finding]:
+    """Returns those findings on held-out rows that are about several rows of one person, as in the protected rows.
+
+    They lose the number of these rows, which is larger in the whole table.
+    """
+    short = partial(re.sub, r" repeats, up to \d+ rows for one value", " repeats")
+
+    def reworded(text: str) -> Wording:
+        return Wording(short(text), python=short(for_python(text)), plain=short(plainly(text)))
+
+    repeats = (one for one in findings if about_several_rows([one.saved or one.text]))
+    return [replace(one, text=reworded(one.wording), saved=short(one.saved)) for one in repeats]
 
 
 def _rows_of_named_id(name: str, cells: Cells) -> int:
