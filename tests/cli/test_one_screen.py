@@ -20,11 +20,16 @@ COMMANDS = ("p2p-labeldp ", "p2p_labeldp ", "docker ", "kubectl ")
 @pytest.fixture(autouse=True)
 def _table_with_gaps(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    write_table("t.csv", rows=200)
+    write_table("all.csv", rows=569)  # enough held-out rows for a useful verdict despite their noise
+
+
+def write_table(name, *, rows):
     data = load_breast_cancer()
-    with open("t.csv", "w", newline="") as file:
+    with open(name, "w", newline="") as file:
         table = csv.writer(file)
         table.writerow([*"abcdef", "diagnosis"])
-        for number, (row, label) in enumerate(zip(data.data[:200], data.target, strict=False)):
+        for number, (row, label) in enumerate(zip(data.data[:rows], data.target, strict=False)):
             cells = ["" if number % 20 == column else value for column, value in enumerate(row[:6])]
             table.writerow([*cells, data.target_names[label]])
 
@@ -46,7 +51,7 @@ def test_the_answer_of_measure_fits_with_all_default_sizes_of_a_table(monkeypatc
         (f"run {SIXTY} --engine virtual", 22),
         (f"run {SIXTY} --engine virtual --set conditions.message_loss=0.2", 23),
         (f"run {SIXTY} --engine virtual --mechanism masked_counts", 23),
-        (f"run {TABLE} --engine population --out saved", 28),
+        ("run all.csv --label diagnosis --engine population --out saved", 28),
         ("measure cluster-sizes --sizes 8,16,32,64 --trials 200 --steps 0 --out sizes", 23),
         ("deploy compose breast-cancer --out round", 23),
         (f"compare {TABLE} --trials 2", 34),

@@ -11,7 +11,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 
-NONE = ["--set", "data.test_share=0"]
+NONE = ["--set", "data.test_share=0", "--keep", "age"]  # the age gives the label
 AGES = np.random.default_rng(0).permutation(60) * 1.25
 LABELS = np.where(AGES > 40, "yes", "no")
 
