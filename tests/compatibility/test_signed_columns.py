@@ -136,7 +136,7 @@ def test_the_same_call_continues_the_round_of_an_earlier_release(recwarn):
 def test_a_round_resumes_from_its_stored_columns_whatever_the_rules_become(learner, monkeypatch, name):
     command = [
         *COMMANDS[name],
-        "--set=data.read=['trust:6 - No opinion=']" if "labelled" in name else ANSWER,
+        *(["--set=data.read=['trust:6 - No opinion=']", "--set=data.keep=['zip']"] if "labelled" in name else [ANSWER]),
     ]
     assert learner(*command)[0] == STOPPED
     assert KEPT_AS_STORED not in learner(*command)[1]
