@@ -8,6 +8,7 @@ from typing import Any
 from p2p_labeldp.errors import BACKSLASH_REMEDY, ConfigurationError, about_backslashes
 from p2p_labeldp.user_io import decoding
 
+_BLOCK = 1 << 18  # bytes that are read at once, because `read` reserves all that it is asked for
 _DEEP = re.compile(r"""(?:\.[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+){32}""")
 """A key of so many parts. The time and memory of ``tomllib`` grow with the square of their number."""
 _PATH_BACKSLASH = re.compile(r'\\(?!"[^"\n]*+")')
@@ -20,7 +21,9 @@ def read(file: str | Path, *, field: str, most: int = 1 << 20) -> str:
     most_bytes = 4 * (most + 1)
     try:
         with open(file, "rb") as opened:
-            data = opened.read(most_bytes + 1)
+            data = b""
+            while len(data) <= most_bytes and (block := opened.read(_BLOCK)):
+                data += block
         if len(data) > most_bytes:
             raise too_long
         text = re.sub(r"\r\n?", "\n", decoding.text_of(data))
