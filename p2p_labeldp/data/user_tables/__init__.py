@@ -14,7 +14,7 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``ready_command``: the ``run`` command that ``look`` suggests
 - ``printed_names``: finds a column or a class whose name was copied from the output
 - ``kept_reading``: lets a resumed round read its table as it did when it began
-- ``table``: combines these steps
+- ``table``: combines these steps, and gives a ``user_table``
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined
 - ``table_pairs``: reads such a protected table together with a public one
 
@@ -30,12 +30,13 @@ if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables.choices import Choices
     from p2p_labeldp.data.user_tables.files.table_files import read
     from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
-    from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
+    from p2p_labeldp.data.user_tables.table import Look, from_arrays, load, look
     from p2p_labeldp.data.user_tables.table_reading import NewRows, TableReading
+    from p2p_labeldp.data.user_tables.user_table import NAME, UserTable
 
 __all__ = ["NAME", "Choices", "ColumnSummary", "Finding", "Look", "NewRows", "TableReading", "UnsettledTable"]
 __all__ += ["UserTable", "from_arrays", "load", "look", "read"]
-_HOMES = ("choices", "findings", "table_reading", "table", "files.table_files")
+_HOMES = ("choices", "findings", "table_reading", "user_table", "table", "files.table_files")
 
 
 def __getattr__(name: str) -> Any:

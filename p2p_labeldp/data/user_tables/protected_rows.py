@@ -49,8 +49,9 @@ from p2p_labeldp.data.user_tables.disclosure import repeated_people
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table import UserTable, look_at
+from p2p_labeldp.data.user_tables.table import look_at
 from p2p_labeldp.data.user_tables.table_reading import TableReading
+from p2p_labeldp.data.user_tables.user_table import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording
 

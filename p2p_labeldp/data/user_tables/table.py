@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -11,9 +10,6 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import randomness
-from p2p_labeldp.data.datasets.split import Split, check_test_share
-from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import kept_reading, second_header, unused_readings, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import (
@@ -39,86 +35,17 @@ from p2p_labeldp.data.user_tables.findings import (
     UnsettledTable,
     saved_notes,
     table_error,
-    worded_notes,
 )
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading
+from p2p_labeldp.data.user_tables.user_table import UserTable
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.randomness import Stream
-from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.wording import counted
 
-NAME = "own data"
 MIN_ROWS = 10
 """Minimum number of rows with a label. Fewer are not enough to form a cluster and to test a model."""
 _CATEGORICAL = ("categor", "enum")  # types of columns in pandas and polars
 _LAYOUT = "remarks on the form of the file, such as titles or totals that were left out, are on the screen only"
-
-
-@fills_added_fields
-@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class UserTable:
-    """A user's table, converted to features and labels.
-
-    Args:
-        features: Public feature matrix, shape (n, d).
-        labels: Private labels as indices into ``label_space``, shape (n,).
-        label_space: The classes.
-        names: Names of the features, length d.
-        notes: Notes and warnings that files may hold. None depends on an individual label or on the order of rows.
-        reading: Rules that convert new rows in the same way; None if the table was given as an array.
-        columns: How each column was read, in the order of the file.
-        findings: All notes, for the user's screen only: they can name lines and single labels.
-        groups: Index of each row's public group, shape (n,), if the user has chosen the clusters.
-        kept: The columns that may be public whatever they reveal; see ``release_questions``.
-    """
-
-    features: npt.NDArray[np.float64]
-    labels: npt.NDArray[np.uint8]
-    label_space: LabelSpace
-    names: tuple[str, ...]
-    notes: tuple[str, ...]
-    reading: TableReading | None = None
-    columns: tuple[ColumnSummary, ...] = ()
-    findings: tuple[Finding, ...] = ()
-    groups: npt.NDArray[np.int64] | None = None
-    kept: frozenset[str] = frozenset()
-
-    def __len__(self) -> int:
-        return len(self.labels)
-
-    @property
-    def worded_notes(self) -> tuple[str, ...]:
-        """The ``notes`` with their words for each reader; see ``remedies``."""
-        return worded_notes(self.notes, self.findings)
-
-    def split(
-        self, *, seed: int, test_share: float, peers: int | None = None, rows: npt.NDArray[np.int64] | None = None
-    ) -> Split:
-        """Splits the table into held-out rows and one training row per peer. The shuffle depends only on the seed.
-
-        ``rows`` gives the indices of all rows in their order before the shuffle. Default: the table's own order, which
-        the split then shows to anyone who knows the seed. Too few rows raise ``ConfigurationError``.
-        """
-        check_test_share(test_share)
-        random = np.random.RandomState(randomness.generator_seed(randomness.check_seed(seed), Stream.DATA, 0))
-        order = random.permutation(len(self) if rows is None else rows)
-        held_out = math.ceil(len(self) * test_share)
-        available = len(self) - held_out
-        if not 2 <= (peers or available) <= available:
-            raise ConfigurationError(f"{peers} given; 2 to {available} training rows are available", field="data.peers")
-        test = order[:held_out]
-        train = order[held_out:][:peers]
-        return Split(
-            train_features=self.features[train],
-            train_labels=self.labels[train],
-            test_features=self.features[test],
-            test_labels=self.labels[test],
-            label_space=self.label_space,
-            name=NAME,
-            feature_names=self.names,
-            train_groups=None if self.groups is None else self.groups[train],
-        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

@@ -25,7 +25,7 @@ from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.user_io.remedies import remedy
 
 if TYPE_CHECKING:
-    from p2p_labeldp.data.user_tables.table import UserTable
+    from p2p_labeldp.data.user_tables.user_table import UserTable
 
 
 def warn(

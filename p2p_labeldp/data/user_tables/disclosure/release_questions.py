@@ -38,8 +38,8 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import PrivacyError
 
 if TYPE_CHECKING:
-    from p2p_labeldp.data.user_tables.table import UserTable
     from p2p_labeldp.data.user_tables.table_reading import TableReading
+    from p2p_labeldp.data.user_tables.user_table import UserTable
 
 BEFORE_RELEASE = "question before a release"
 """Code of the errors of ``refuse``. A round that has begun goes on despite them."""
