@@ -19,7 +19,7 @@ from sklearn.svm import LinearSVC
 from sklearn.utils.estimator_checks import check_estimator
 
 from p2p_labeldp import Accountant, LabelDPClassifier, release_labels, simulate
-from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError, PrivacyWarning
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 
 X, Y = load_breast_cancer(return_X_y=True)
 SHORT = LogisticRegression(max_iter=20)
@@ -199,7 +199,7 @@ def test_an_argument_of_another_type_is_named(name, value):
 def test_a_simulation_reads_new_frames_as_it_read_the_first():
     ages = pd.array([None, *range(30, 59)] * 4, dtype="Int64")
     frame = pd.DataFrame({"age": ages, "sex": ["male", "female", "Male", "female"] * 30})
-    with pytest.warns(PrivacyWarning, match="alone reveals"):
+    with pytest.warns(UserWarning, match="alone reveals"):
         run = simulate(X=frame, y=[1, 0] * 60, epsilon=5.0, seed=0)
     encoded = np.column_stack([frame["age"].fillna(44), frame["age"].isna(), frame["sex"] == "female"])
     assert (run.predict(frame) == run.predict(encoded)).all()
