@@ -4,9 +4,8 @@ A published table and one's own export often differ in separator, decimal sign, 
 one set of options for both. So an option applies to each file that it fits. Of the protected file, only the header
 decides that, because nothing public may depend on a protected cell.
 
-A header often cannot show whether an encoding fits. So ``--encoding`` is that of the protected file, unless the public
-one needs it too. The user may then have meant it for the public file alone, and each protected line shows for itself
-whether it has the public table's letters in UTF-8.
+A header often cannot show whether an encoding fits. So ``--encoding`` is always that of the protected file, and the
+public one must be UTF-8.
 """
 
 from __future__ import annotations
@@ -14,7 +13,6 @@ from __future__ import annotations
 import csv
 import os
 import zipfile
-from codecs import BOM_UTF8
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
@@ -134,14 +132,12 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
     return TablePair(protected=own, public=known, recoded=recoded, notes=tuple(_notes(own, known, choices, recoded)))
 
 
-def _read_protected(
-    path: str, options: Choices, *, label: str, words: divided_rows.Words, public: TableOfPair
-) -> TableOfPair:
+def _read_protected(path: str, options: Choices, *, label: str, words: divided_rows.Words) -> TableOfPair:
     with named(name := f"the protected table {path!r}", path=path):
         file = content(path, member=options.sheet)
         if file.kind == "text":
             with encodings.explained(options.encoding):
-                text = _protected_text(file.data, options.encoding, public)
+                text = decoding.marked_text_of(file.data, options.encoding)
             options = _with_fitting_separator(text, options, label)
             rows = divided_rows.of_text(text, label=label, choices=options, share=0.0, words=words).protected
         else:
@@ -151,31 +147,13 @@ def _read_protected(
     return TableOfPair(name=name, rows=rows, choices=options, has_known_encoding=is_known)
 
 
-def _protected_text(data: bytes, encoding: str | None, public: TableOfPair) -> str:
-    """Decodes the protected file, with marks for what does not fit. No line affects how another is read."""
-    if encoding is None or public.choices.encoding is None:
-        return decoding.marked_text_of(data, encoding)
-    if "\n".encode(encoding) != b"\n":  # as in UTF-16, which the first line shows
-        first_line = next(iter(data[:_HEAD].splitlines()), b"")
-        return decoding.marked_text_of(data, None if _is_utf8(first_line) else encoding)
-    public_texts = chain(public.rows.names, *(cells.texts for cells in public.rows.columns))
-    letters = {letter for text in public_texts if not text.isascii() for letter in text if not letter.isascii()}
-    lines = []
-    for line in data.splitlines(keepends=True):
-        text = decoding.marked_text_of(line)
-        is_utf8 = decoding.UNDECODABLE not in text and (line.startswith(BOM_UTF8) or not letters.isdisjoint(text))
-        lines.append(text if is_utf8 else decoding.marked_text_of(line, encoding))
-    return "".join(lines)
-
-
 def _read_public(path: str, options: Choices, *, label: str) -> TableOfPair:
-    with named(name := f"the public table {path!r}", path=path, field=PUBLIC_TABLE):
+    name = f"the public table {path!r}"
+    options = replace(options, encoding=None)
+    with named(name, path=path, field=PUBLIC_TABLE), encodings.without_option(PUBLIC_TABLE):
         file = content(path, member=options.sheet)
-        if file.kind != "text" or _is_utf8(file.data):
-            options = replace(options, encoding=None)
         if file.kind == "text":
-            with encodings.explained(options.encoding):
-                options = _with_fitting_separator(decoding.text_of(file.data, options.encoding), options, label)
+            options = _with_fitting_separator(decoding.marked_text_of(file.data), options, label)
         rows = table_files.read(path, choices=options, label=label)
         checked_name(label, rows)
     return TableOfPair(name=name, rows=rows, choices=options)
@@ -201,7 +179,7 @@ def _each_with_its_sheet(
         return table
 
     known = read_one(partial(_read_public, label=label), public)
-    own = read_one(partial(_read_protected, label=label, words=words, public=known), protected)
+    own = read_one(partial(_read_protected, label=label, words=words), protected)
     if refusals and not has_sheet:
         raise refusals[-1]
     return own, known
@@ -218,14 +196,6 @@ def named(table: str, *, path: str | None = None, field: str = FIELD, remedy: st
         where = "" if path is not None and repr(path) in exc.message else f"in {table}: "
         key = field if exc.field == FIELD else exc.field
         raise ConfigurationError(where + exc.wording + remedy, field=key) from exc
-
-
-def _is_utf8(data: bytes) -> bool:
-    try:
-        decoding.text_of(data)
-    except decoding.WrongEncoding:
-        return False
-    return True
 
 
 def _with_fitting_separator(text: str, choices: Choices, label: str) -> Choices:

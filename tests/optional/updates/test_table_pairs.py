@@ -75,10 +75,9 @@ def test_an_option_applies_to_the_file_that_it_fits(own, public, option):
 
 @pytest.mark.medium
 @pytest.mark.parametrize("encoding", ["cp1250", "utf-16"])
-@pytest.mark.parametrize("needs_it", [{"own"}, {"public"}, {"own", "public"}], ids=lambda one: "+".join(sorted(one)))
-def test_an_encoding_applies_to_the_file_that_has_it(encoding, needs_it):
-    for name in ("own", "public"):
-        write(f"{name}.csv", encoding=encoding if name in needs_it else "utf-8")
+def test_the_encoding_is_that_of_the_protected_file(encoding):
+    write("own.csv", encoding=encoding)
+    write("public.csv", encoding="utf-8")
     assert_read_right(split(encoding=encoding))
 
 
@@ -94,28 +93,19 @@ def test_the_encoding_is_asked_for_if_a_wrong_one_would_lose_a_category(encoding
     assert len(split(leave_out=["ward"]).labels) == len(ROWS)
 
 
-def test_a_public_table_in_another_encoding_is_named():
-    write("own.csv")
+@pytest.mark.parametrize("encoding", [None, "cp1250"])
+def test_a_public_table_must_be_utf_8(encoding):
+    write("own.csv", encoding=encoding or "utf-8")
     write("public.csv", encoding="cp1250")
-    with pytest.raises(ConfigurationError, match=r"^data.encoding: in the public table 'public.csv': line \d+ "):
-        split()
+    refusal = r"^updates.public_table: in the public table 'public.csv': line \d+ .*save the file as UTF-8"
+    with pytest.raises(ConfigurationError, match=refusal):
+        split(encoding=encoding)
 
 
-def test_letters_that_happen_to_be_valid_utf_8_keep_the_given_encoding():
-    rows = [[cell.replace("łódź", "PÓŁNOC") for cell in row] for row in ROWS]
-    assert "PÓŁNOC".encode("cp1250").decode() != "PÓŁNOC"
-    write("own.csv", rows, encoding="cp1250")
-    write("public.csv", [*rows, ["50", "5.5", "łódź", "no"]], encoding="cp1250")
-    found = split(encoding="cp1250")
-    place = [name.casefold() for name in found.public.reading.features].index("ward=północ")
-    assert found.features[:, place].sum() == sum(row[2] == "PÓŁNOC" for row in rows) > 0
-
-
-@pytest.mark.parametrize("public", ["utf-8", "cp1250"])
 @pytest.mark.parametrize("raw", [b"\x81", b"\0", b"\xff\xfe", "ł".encode()])
-def test_bytes_of_a_protected_row_cause_no_refusal_and_change_no_other_row(public, raw):
+def test_bytes_of_a_protected_row_cause_no_refusal_and_change_no_other_row(raw):
     write("own.csv", encoding="cp1250")
-    write("public.csv", encoding=public)
+    write("public.csv", encoding="utf-8")
     before = split(encoding="cp1250")
     header, first, rest = Path("own.csv").read_bytes().split(b"\n", 2)
     Path("own.csv").write_bytes(b"\n".join([header, raw + first, rest]))
