@@ -7,11 +7,11 @@
 - ``release_checks``: refuses features, groups and orders of rows that reveal labels; ``public_columns`` reads ``X`` for
   it, ``telling_order`` finds such orders, and ``explained_groups`` the groups that reveal only what the features do too
 - ``array_warnings``: the warnings about a caller's table
-- ``frames``: converts the data frames that a model is to score
+- ``frames``: matches the rows of data frames, and converts those that a model is to score
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
 - ``classifier_input``: checks the rows of that classifier; ``inner_scores`` reads the scores of the user's classifier,
-  and ``true_probabilities`` calibrates them
+  and ``true_probabilities`` calibrates them, also for the ``memorised_rows`` of its training
 - ``group_sizes``: what ``release_labels`` says about groups of one row, and groups that no real round accepts
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows``: how every model reads the rows that it is to score

@@ -14,6 +14,7 @@ from typing import Any, Protocol, TypeAlias
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
+from p2p_labeldp.api.frames import as_frame, check_row_order
 from p2p_labeldp.config import sources
 from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.column_lists import LABEL, as_list
@@ -215,6 +216,8 @@ def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None =
     """
     if isinstance(y, str):
         raise ConfigurationError(f"{reprlib.repr(y)} given; to name the column of the labels, give label=", field="y")
+    X, data = as_frame(X), as_frame(data)
+    check_row_order(y, data if X is None else X, "y")
     names_usual_data = isinstance(data, str) and data == usual
     if X is not None and (not is_given(data) or (y is not None and names_usual_data)):
         data = None

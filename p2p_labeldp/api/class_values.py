@@ -126,7 +126,10 @@ def _check_labels(labels: Cells, true: npt.NDArray[np.int64], names: Sequence[st
 def _normalised(value: object) -> str:
     """Normalises a label for comparison, so that 1 equals 1.0 and Yes equals yes."""
     text = folded(str(value))
+    if _INTEGER.fullmatch(text):  # a float would take two long codes for one
+        return str(int(text))
     try:
-        return f"{float(text):.15g}"
+        number = float(text)
     except ValueError:
         return text
+    return str(int(number)) if number.is_integer() else f"{number:.15g}"

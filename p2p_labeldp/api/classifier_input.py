@@ -13,6 +13,7 @@ from sklearn.utils.multiclass import check_classification_targets
 from sklearn.utils.validation import check_consistent_length, validate_data
 
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, OWN_MODEL_RECIPE
+from p2p_labeldp.api.frames import check_row_order
 from p2p_labeldp.data.labels import RATINGS_RECIPE
 from p2p_labeldp.data.user_tables import vector_advice
 
@@ -25,6 +26,7 @@ def for_training(model: Any, X: Any, y: Any, *, has_groups: bool) -> tuple[Any, 
     If there are groups and an estimator of the caller's, nothing of ours needs numbers. So other features are accepted
     too, such as texts, and the array is then None.
     """
+    check_row_order(y, X, "y")
     nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
     try:
         with _advising_on(X):

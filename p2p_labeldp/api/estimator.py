@@ -26,6 +26,7 @@ from p2p_labeldp.api import (
     true_probabilities,
 )
 from p2p_labeldp.api.accountant import Accountant, unrequested_accountant
+from p2p_labeldp.api.memorised_rows import MemorisedRows
 from p2p_labeldp.api.released_labels import (
     EPSILON,
     MINIMUM_SIZE,
@@ -134,6 +135,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     adversary: Adversary | None = None
     _given_names: frozenset[str] = frozenset()
     _calibration: ClassCalibration | None = None
+    _memorised: MemorisedRows | None = None
     _obstacle = ""  # why a fit has no calibration
     _takes_frames = False  # whether the estimator gets X as it was given, and not as an array
     _needs_numbers = True
@@ -253,7 +255,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         checked = self._validate_features(X)
         if self._calibration is None:
             return inner_scores.decision_function(self.estimator_, checked, self.classes_)
-        logits = self._calibration.logits(inner_scores.scores(self.estimator_, checked, self.classes_))
+        logits = self._calibration.logits(self._scores(checked))
         return inner_scores.as_decisions(log_softmax(logits, axis=1))
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
@@ -306,8 +308,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             self.estimator_, self._takes_frames = self._fit_rows(array, np.arange(len(y))), False
         else:
             self.estimator_, self._takes_frames = self._fit_inner(array, given, released.y)
-        self._calibration, self._obstacle = true_probabilities.calibration_of(
-            self.estimator_, self._fit_rows, given if self._takes_frames else array, released, self.mechanism
+        self._calibration, self._memorised, self._obstacle = true_probabilities.calibration_of(
+            self.estimator_, self._fit_rows, given if self._takes_frames else array, array, released, self.mechanism
         )
 
     def _release(
@@ -379,7 +381,11 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     def _probabilities(self, checked: Any) -> npt.NDArray[np.float64]:
         if self._calibration is None:
             return inner_scores.shares(self.estimator_, checked, self.classes_)
-        return self._calibration.probabilities(inner_scores.scores(self.estimator_, checked, self.classes_))
+        return self._calibration.probabilities(self._scores(checked))
+
+    def _scores(self, checked: Any) -> npt.NDArray[np.float64]:
+        scores = inner_scores.scores(self.estimator_, checked, self.classes_)
+        return scores if self._memorised is None else self._memorised.corrected(checked, scores)
 
     def _validate_features(self, X: Any) -> Any:
         check_is_fitted(self)

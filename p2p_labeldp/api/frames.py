@@ -1,4 +1,4 @@
-"""Converts the data frames and arrays that a model is to score to its features."""
+"""Handles a caller's data frames: matches their rows, and converts those that a model is to score to its features."""
 
 from __future__ import annotations
 
@@ -19,10 +19,28 @@ _UNCLEAR_ARRAY = (
 )
 
 
+def as_frame(X: Any) -> Any:
+    """Converts a table of Arrow, whose ``columns`` are not names as in other frames. Returns anything else as it is."""
+    return X.to_pandas() if hasattr(type(X), "column_names") and hasattr(X, "to_pandas") else X
+
+
+def check_row_order(values: Any, X: Any, name: str) -> None:
+    """Refuses a series of pandas whose index has the rows of ``X`` in another order. Either order can be meant."""
+    if not (hasattr(values, "iloc") and hasattr(X, "iloc")):
+        return
+    own, rows = values.index.to_flat_index(), X.index.to_flat_index()
+    if len(own) == len(rows) and not own.equals(rows) and rows.isin(own).all():
+        raise ConfigurationError(
+            "it has the index of X in another order, but rows are matched by their position; give"
+            f" {name}.loc[X.index] to match them by the index, or {name}.to_numpy() if the positions are right",
+            field=name,
+        )
+
+
 def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:
     """Converts ``X`` to features. With a ``reading``, it has the columns of the training table, or encoded features."""
     if reading is not None:
-        return _read(X, reading)
+        return _read(as_frame(X), reading)
     try:
         matrix = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:

@@ -17,6 +17,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import experiment
 from p2p_labeldp.api import class_values, release_checks
+from p2p_labeldp.api.frames import check_row_order
 from p2p_labeldp.config import Clusters, Config
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Clustered, Ids
@@ -59,7 +60,7 @@ def with_groups(
     if values.dtype == object and set(map(type, values)) == {str}:
         values = values.astype(str)  # these are sorted several times faster than objects
     names, indices = class_values.distinct(values, "groups")
-    release_checks.check_group_order(groups, X)
+    check_row_order(groups, X, "groups")
     if is_private:
         release_questions.refuse(release_checks.about_groups(indices, table.features, table.labels, _kept(table)))
     return replace(table, groups=indices, notes=(*table.notes, _NOTE)), names.tolist()

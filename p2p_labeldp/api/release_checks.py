@@ -18,15 +18,16 @@ import numpy.typing as npt
 from p2p_labeldp.api import explained_groups, public_columns, telling_order
 from p2p_labeldp.api.public_columns import PublicColumns
 from p2p_labeldp.data.clustering import Floats, Ids
+from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
 from p2p_labeldp.data.user_tables.columns.label_column import MIN_NAMED
 from p2p_labeldp.data.user_tables.disclosure import equal_rows, release_questions
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, UNPROTECTED, row_hashes
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import revealed_by_groups
 from p2p_labeldp.data.user_tables.findings import Finding
-from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import counted
 
+_GIVE_IDS = "show with peers= that these are different people"
 _LEAST_COPIES = 5
 _COPIED_SHARE = 0.05  # of the rows of a class; many real tables have a few equal rows
 _OTHER_LABELS = 0.25  # equal rows with different labels, as a share of those among strangers
@@ -87,16 +88,17 @@ def about_groups(groups: Ids, X: Any, labels: npt.NDArray[np.integer], kept: Ite
     return [_question(f"{problem}; form the groups only from what may be public, or leave them out", "groups")]
 
 
-def check_group_order(groups: Any, X: Any) -> None:
-    """Refuses a series of pandas whose index has the rows of ``X`` in another order. Either order can be meant."""
-    if not (hasattr(groups, "loc") and hasattr(X, "loc")):
+def check_copies(X: Any, y: Any, *, keep: Collection[str]) -> None:
+    """Refuses the rows of a private ``simulate`` if they were drawn several times.
+
+    ``X`` still has the columns that will be left out, because an id among them shows that equal rows are no copies.
+    """
+    if REPEATED_PEOPLE in keep:
         return
-    if not groups.index.equals(X.index) and X.index.isin(groups.index).all():
-        raise ConfigurationError(
-            "they have the index of X in another order, but rows are matched by their position; give"
-            " groups.loc[X.index] to match them by the index, or groups.to_numpy() if the positions are right",
-            field="groups",
-        )
+    labels = Cells.of(map(str, np.asarray(y, dtype=object).ravel())).codes.astype(np.int64)
+    columns = public_columns.read(X, public_columns.names_of(X, len(labels)), labels)
+    answer = f"accept that with settings={ {'data.keep': [REPEATED_PEOPLE]}!r}"
+    release_questions.refuse(_about_copies(columns, _index_of(X), labels, answer=answer))
 
 
 def without_index(X: Any) -> Any:
@@ -126,7 +128,9 @@ def _about_rare_classes(classes: npt.NDArray[Any] | None, labels: Ids) -> list[F
     return [_question(f"{problem}; join rare classes, or give classes=[...] with all that were possible", "y")]
 
 
-def _about_copies(columns: PublicColumns, index: Floats | None, labels: Ids) -> list[Finding]:
+def _about_copies(
+    columns: PublicColumns, index: Floats | None, labels: Ids, *, answer: str = _GIVE_IDS
+) -> list[Finding]:
     """Finds rows that were drawn several times. Among a few categories, only a frame's index tells them from chance."""
     hashes = columns.hashes()
     copies = _count_copies(lambda: columns.whole(columns.names), hashes, labels)
@@ -137,8 +141,7 @@ def _about_copies(columns: PublicColumns, index: Floats | None, labels: Ids) -> 
         return []
     text = (
         f"{counted(copies, 'row')} are copies of others, as after bagging or oversampling, so a label would be released"
-        " several times; give each person one row and resample after the release, or show with peers= that these are"
-        " different people"
+        f" several times; give each person one row and resample after the release, or {answer}"
     )
     return [_question(text, "X")]
 

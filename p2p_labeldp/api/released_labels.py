@@ -29,6 +29,7 @@ from p2p_labeldp.api import array_warnings, class_values, group_sizes, public_co
 from p2p_labeldp.api.accountant import Accountant, about_known_seed, distinct_clusters
 from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
+from p2p_labeldp.api.frames import check_row_order
 from p2p_labeldp.api.groups import BESIDE_GROUPS, check_given_minimum
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, check_minimum, check_one_of
@@ -275,6 +276,7 @@ def release_labels(
         warn_of_unused(reason, rule=rule, adversary=adversary, tolerated_loss=tolerated_loss or None)
         rule = Rule.ALL_ANSWER
     values, labels = _index_labels(y, classes)
+    check_row_order(y, X, "y")
     seed = seed_of(one_value(random_state=random_state, seed=seed), "random_state")
     group_names = None
     if groups is None and cluster_size is not None:
@@ -295,7 +297,7 @@ def release_labels(
         if seed is None and is_given(minimum_size):
             check_given_minimum(np.bincount(cluster), minimum_size)
         warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
-        release_checks.check_group_order(groups, X)
+        check_row_order(groups, X, "groups")
     if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
         warn_of_unused(
             f"on {kind.key}, in which no member answers another; leave it out", tolerated_loss=tolerated_loss

@@ -18,6 +18,7 @@ from sklearn.base import BaseEstimator, ClassifierMixin
 from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import FittedClassifier, sorting_order
+from p2p_labeldp.api.frames import as_frame
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.results import saved_model
@@ -108,6 +109,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
     def _scores(self, X: Any) -> Floats:
         """Returns the scores in the saved order of the classes."""
         reading = self.saved.reading
+        X = as_frame(X)
         array = new_rows.maybe_encoded(X, reading)
         if array is not None and array.shape[1] != self.n_features_in_ and new_rows.is_encoded(array, reading):
             return self.saved.scores(array)
@@ -122,7 +124,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
 
     def _scores_of_probe(self, X: Floats) -> Floats:
         """Scores the row without a refusal or warning, although 0 is usually no category and outside the ranges."""
-        return self.saved.scores(new_rows.converted(X, self.saved.reading, others=True).features)
+        return self.saved.scores(new_rows.converted(as_frame(X), self.saved.reading, others=True).features)
 
     def __repr__(self) -> str:
         classes = reprlib.repr(self.classes_.tolist())

@@ -15,7 +15,7 @@ import numpy.typing as npt
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.api import array_warnings, class_values, python_defaults
+from p2p_labeldp.api import array_warnings, class_values, python_defaults, release_checks
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import DefaultText, check_keys, own_errors, warn, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments, left_out_of
@@ -133,8 +133,9 @@ def simulate(
 
     Raises:
         ConfigurationError: A value is out of range, two spellings of a setting differ, or the data are not understood.
-        PrivacyError: Without a seed: a column reveals labels or people, or a person has several rows. Remove the cause,
-            or accept it with ``settings={"data.keep": [...]}``. The columns of an array are called x0, x1 and so on.
+        PrivacyError: Without a seed: a column reveals labels or people, a person has several rows, or the rows of ``X``
+            were copied, as by oversampling. Remove the cause, or accept it with ``settings={"data.keep": [...]}``. The
+            columns of an array are called x0, x1 and so on.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -194,6 +195,8 @@ def simulate(
 
     # Check the table before anything runs.
     user_table = table or experiment.own_table(config)
+    if table is not None and run_seed is None:
+        release_checks.check_copies(X, y, keep=config.data.keep)
     release_questions.check_table(user_table, seed=run_seed, field="X" if source.label is None and table else "data")
     array_warnings.warn_of_table(user_table, names=False, is_checked=run_seed is None)
     clustered = None

@@ -10,6 +10,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.api import inner_scores
 from p2p_labeldp.api.inner_classifier import rows_of
+from p2p_labeldp.api.memorised_rows import MemorisedRows
 from p2p_labeldp.api.released_labels import ReleasedLabels
 from p2p_labeldp.learning import held_out_calibration
 from p2p_labeldp.learning.class_calibration import ClassCalibration, FlippedReports
@@ -38,14 +39,15 @@ def obstacle(mechanism: object, classes: int = 2) -> str:
 
 
 def calibration_of(
-    model: Any, train: Trainer, X: Any, released: ReleasedLabels, mechanism: object
-) -> tuple[ClassCalibration | None, str]:
+    model: Any, train: Trainer, X: Any, array: Floats | None, released: ReleasedLabels, mechanism: object
+) -> tuple[ClassCalibration | None, MemorisedRows | None, str]:
     """Returns the calibration of ``model``, which was trained on all rows of ``X``, or None and the obstacle.
 
+    If these rows are numbers, which ``array`` then has, those that the model has memorised are returned too.
     A classifier that fails on a part of the rows raises no error here, because its labels are released already.
     """
     if problem := obstacle(mechanism, len(released.classes)):
-        return None, problem
+        return None, None, problem
     labels = np.searchsorted(released.classes, released.y)
     try:
         with hiding():  # the training on all rows has given the classifier's warnings
@@ -54,11 +56,16 @@ def calibration_of(
         if not np.isfinite([scores, held_out]).all():
             raise ValueError("a score is missing or infinite")
     except Exception as exc:  # whatever the user's classifier raises
-        return None, f"probabilities need copies of the estimator for parts of the rows, but: {exc}; {_NOISY_ONES}"
+        problem = f"probabilities need copies of the estimator for parts of the rows, but: {exc}; {_NOISY_ONES}"
+        return None, None, problem
     clusters = released.cluster if mechanism in _BY_CLUSTER else np.arange(len(labels))
     flips = np.nan_to_num(released.flip_probability)  # the labels of masked sums are drawn without flips
     reports = FlippedReports.of(clusters, labels, flips, len(released.classes))
-    return held_out_calibration.fit(scores, held_out, reports, released._counts), ""
+    calibration = held_out_calibration.fit(scores, held_out, reports, released._counts)
+    # With clusters, the calibration has already shrunk the scores by the share of them that is noise.
+    if mechanism in _BY_CLUSTER or array is None:
+        return calibration, None, ""
+    return calibration, MemorisedRows.of(array, scores, held_out, calibration), ""
 
 
 def _held_out_scores(train: Trainer, X: Any, folds: npt.NDArray[Any], classes: npt.NDArray[Any]) -> Floats:

@@ -227,3 +227,28 @@ def test_an_ensemble_cannot_give_a_private_classifier_its_seed():
 def test_a_seeded_fit_warns_that_it_has_no_privacy():
     with pytest.warns(PrivacyWarning, match="random_state is set, so this fit is not private"):
         LabelDPClassifier(random_state=42).fit(X, Y)
+
+
+@pytest.mark.parametrize("leak", ["bagging", "oversampling", "bagged answers"])
+def test_simulate_refuses_copied_rows_unless_they_are_accepted(leak):
+    features, labels, _, _ = LEAKS[leak]
+    with pytest.raises(PrivacyError, match=r"are copies of others.* settings=\{'data.keep': \['several rows'\]\}"):
+        simulate(features, labels)
+    assert simulate(features, labels, settings={"data.keep": ["several rows"]}).result.peers
+
+
+def test_an_id_that_is_left_out_shows_simulate_that_equal_rows_are_no_copies():
+    people = FRAME.iloc[DRAWN].assign(patient_id=np.arange(ROWS))
+    assert simulate(people, Y[DRAWN]).result.peers
+
+
+@pytest.mark.parametrize("call", [release_labels, fit, simulate])
+@pytest.mark.parametrize(
+    "index", [FRAME.index, pd.MultiIndex.from_product([range(ROWS // 2), ["a", "b"]])], ids=["one", "two"]
+)
+def test_labels_with_the_index_of_the_rows_in_another_order_are_refused(call, index):
+    features, labels = FRAME.set_axis(index), pd.Series(Y, index=index).sample(frac=1, random_state=0)
+    with pytest.raises(ConfigurationError, match=r"^y: it has the index of X in another order.* y.loc\[X.index\]"):
+        call(features, labels)
+    call(features, labels.loc[features.index])
+    call(features, labels.to_numpy())

@@ -53,5 +53,5 @@ def test_measurements_get_no_warning(recwarn):
 
 @pytest.mark.medium
 def test_repeated_rows_of_an_array_get_a_note():
-    notes = simulate(X=np.tile(WEIGHTS[:50], 2)[:, None], y=LABELS).result.notes
+    notes = simulate(X=np.tile(WEIGHTS[:50], 2)[:, None], y=LABELS, seed=0).result.notes
     assert any(note.startswith("50 rows have the features of an earlier row") for note in notes)

@@ -11,7 +11,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import federate, simulate
 from p2p_labeldp.cli import main
-from p2p_labeldp.errors import PrivacyError, PrivacyWarning
+from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.reports import privacy_answer
 
 pytestmark = pytest.mark.medium
@@ -73,5 +73,6 @@ def test_a_function_asks(rows):
 
 @pytest.mark.parametrize("form", [np.array, pd.DataFrame])
 def test_the_function_for_private_updates_warns(rows, form):
-    with pytest.warns(PrivacyWarning, match="in the held-out rows: .* repeats"):
+    with pytest.warns(UserWarning, match="in the held-out rows: .* repeats") as caught:
         federate(X=form(rows[:, :-1]), y=rows[:, -1], seed=0, settings={"updates.rounds": 1})
+    assert {one.category for one in caught if "repeats" in str(one.message)} == {UserWarning}  # nothing is private

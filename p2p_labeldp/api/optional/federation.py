@@ -21,7 +21,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
 from p2p_labeldp.engines import table as engines
-from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, check_number, renaming_field, warn_caller
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller
 from p2p_labeldp.optional.updates import (
     conclusion,
     consent,
@@ -179,7 +179,7 @@ def federate(
         return _with_baselines(prepared)
     if prepared.own is not None:  # only a seeded run gets here with a question
         questions = [one for one in prepared.own.remarks_with(prepared.own.findings) if one.stops_release]
-        warn_caller((for_python(one.wording) for one in questions if one.kind == DISCLOSURE), PrivacyWarning)
+        warn_caller((for_python(one.wording) for one in questions if one.kind == DISCLOSURE), UserWarning)
         warn_caller(prepared.own.left_out, UserWarning)
     masking.refuse_masks(config)
     prepared.check_processes()
