@@ -89,6 +89,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     without a quarter of the rows, and calibrates their scores for the known noise. This reads only released labels.
     It is possible for ``resampling``, ``uniform_rr``, ``masked_counts``, and two classes of ``masked_feature_sums``.
     Otherwise there is no ``predict_proba``, and ``predict`` and ``decision_function`` are those of the estimator.
+    If the estimator has memorised the flips of ``uniform_rr``, each training row is scored by the copy without it.
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.

@@ -214,7 +214,7 @@ def release_labels(
 
     Args:
         X: Public features, shape (n, d), an array or a frame.
-        y: Private labels, shape (n,).
+        y: Private labels, shape (n,), matched by position. The index of ``X`` in another order is refused.
         epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
         flip: For resampling, the flip probability of every cluster, in place of ``epsilon``.
         flip_probability: Another name of ``flip``.
