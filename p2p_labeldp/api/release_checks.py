@@ -89,7 +89,7 @@ def about_groups(groups: Ids, X: Any, labels: npt.NDArray[np.integer], kept: Ite
 
 
 def check_copies(X: Any, y: Any, *, keep: Collection[str]) -> None:
-    """Refuses the rows of a private ``simulate`` if they were drawn several times.
+    """Refuses the rows of a private ``simulate`` or ``federate`` if they were drawn several times.
 
     ``X`` still has the columns that will be left out, because an id among them shows that equal rows are no copies.
     """

@@ -14,7 +14,7 @@ from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 from sklearn.utils import resample
 
-from p2p_labeldp import Accountant, ConfigurationError, LabelDPClassifier, release_labels, simulate
+from p2p_labeldp import Accountant, ConfigurationError, LabelDPClassifier, federate, release_labels, simulate
 from p2p_labeldp.errors import PrivacyError, PrivacyWarning
 
 ROWS = 240
@@ -235,6 +235,14 @@ def test_simulate_refuses_copied_rows_unless_they_are_accepted(leak):
     with pytest.raises(PrivacyError, match=r"are copies of others.* settings=\{'data.keep': \['several rows'\]\}"):
         simulate(features, labels)
     assert simulate(features, labels, settings={"data.keep": ["several rows"]}).result.peers
+
+
+@pytest.mark.medium
+def test_federate_refuses_copied_rows_unless_they_are_accepted():
+    arguments = {"X": X[DRAWN], "y": Y[DRAWN], "public": (X + 1, Y)}
+    with pytest.raises(PrivacyError, match="are copies of others"):
+        federate(**arguments)
+    assert len(federate(**arguments, settings={"data.keep": ["several rows"], "updates.rounds": 1}).predict(X)) == ROWS
 
 
 def test_an_id_that_is_left_out_shows_simulate_that_equal_rows_are_no_copies():

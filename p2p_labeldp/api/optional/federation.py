@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
+from p2p_labeldp.api import release_checks
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, is_given, own_errors
 from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments, kept_in, without_left_out
@@ -123,7 +124,7 @@ def federate(
     Raises:
         ConfigurationError: A value is out of range, a key is unknown, or no rows are named as public. Without a seed
             also if the unprotected rows have a question, such as a code like 999.
-        PrivacyError: Without a seed, the held-out rows show that a person has several rows.
+        PrivacyError: Without a seed, the held-out rows show that a person has several rows, or ``X`` has copied rows.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -172,6 +173,8 @@ def federate(
             keep=kept_in(X, resolved),
             leave_out_unlabelled=UNLABELLED_ROWS in config.data.leave_out,
         )
+        if seed is None:
+            release_checks.check_copies(source.X, y, keep=config.data.keep)
     of_rows = {} if X is None else {"data.csv": "X" if public is None else "public", "data.label": "y"}
     with renaming_field(resolved.names | of_rows):
         prepared = preparation.prepare_resolved(resolved, engine=engine, own=own)
