@@ -45,6 +45,7 @@ def _read_rows(options: ExamplesOptions) -> Split:
     fields = {**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": options.number_option}
     if options.csv is None:
         fields["data.csv"] = "TABLE"
+    fields["data.classes"] = fields["data.csv"]  # this command has no option for them
     with misplaced.without_reading_options(), renaming_field(fields), encodings.without_option("data.csv"):
         labels = [*(options.earlier or {}).get("--label", ()), options.label]
         source = sources.of_values({"data": {**data, "peers": options.number}})

@@ -160,8 +160,7 @@ def federate(
     resolved = resolved._replace(seed=seed)
     check_keys(resolved, Use("federate", "updates", engine))
     if X is not None:
-        if public is None:
-            consent.require(resolved, is_file=False)
+        consent.require(resolved, is_file=False, has_public=public is not None)
         share = table_split.share_of(config, has_public=public is not None)
         own, values = given_rows.split(
             X,

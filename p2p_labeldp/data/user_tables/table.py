@@ -172,6 +172,7 @@ def _examine(
         findings += disclosure_warnings.in_table(whole, features, label=label, kept=kept_by_name(choices, rows))
     if space is not None and labelled == len(kept):
         findings += disclosure_warnings.about_gaps(taking_part, features.findings, about_labels.indices[kept])
+        findings += disclosure_warnings.about_many_values(taking_part, features.findings, about_labels.indices[kept])
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )

@@ -24,12 +24,18 @@ from p2p_labeldp.user_io.remedies import Wording
 _SHARE = "data.test_share"
 
 
-def require(resolved: Resolved, *, is_file: bool = True) -> None:
+def require(resolved: Resolved, *, is_file: bool = True, has_public: bool = False) -> None:
     """Raises ``ConfigurationError`` if a private release would hold out rows that its user has not named as public.
 
-    Unless the table ``is_file``, a Python caller has given its rows, without public ones.
+    Unless the table ``is_file``, a Python caller has given its rows, and ``has_public`` if it gave public ones too.
+    A share that is typed beside public rows is refused as well, because it would have no effect.
     """
-    if not resolved.is_private or resolved.config.updates.public_table is not None or _is_share_named(resolved):
+    if has_public or resolved.config.updates.public_table is not None:
+        if (share := resolved.config.data.test_share) and resolved.origins[_SHARE] is ValueOrigin.TYPED:
+            problem = f"{share:g} given, but {table_split.REPLACED}"
+            raise ConfigurationError(problem, field=_SHARE, code=release_questions.BEFORE_RELEASE)
+        return
+    if not resolved.is_private or _is_share_named(resolved):
         return
     saved = resolved.source.saved
     if is_file and saved is not None and _has_rows_of(saved, resolved):

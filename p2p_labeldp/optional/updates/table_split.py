@@ -41,6 +41,7 @@ from p2p_labeldp.randomness import Stream
 from p2p_labeldp.user_io.remedies import Wording
 
 PUBLIC_TABLE = table_pairs.PUBLIC_TABLE
+REPLACED = "a public table replaces held-out rows; leave it out"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -123,9 +124,7 @@ def share_of(config: Config, *, has_public: bool) -> float:
     share = config.data.test_share
     field = "data.test_share"
     if has_public and share not in (0, type(config.data)(name="any").test_share):
-        raise ConfigurationError(
-            f"{share:g} given, but a public table replaces held-out rows; leave it out", field=field
-        )
+        raise ConfigurationError(f"{share:g} given, but {REPLACED}", field=field)
     if not has_public and share == 0:
         raise ConfigurationError(
             "0 given, but classes, categories and scales must come from unprotected rows; name a public table with"

@@ -155,3 +155,10 @@ def test_an_earlier_run_with_the_default_share_is_repeated_only_on_the_rows_that
     [secret] = Path("state").rglob(row_order.SECRET_FILE)
     shutil.rmtree(secret.parent)  # as on another computer
     refusal("federate run")
+
+
+def test_a_typed_share_beside_public_rows_is_not_ignored(refusal):
+    assert "a public table replaces held-out rows" in refusal(f"{FEDERATE} --public-table public.csv {SHARE}")
+    rows = ([[float(row)] for row in range(40)], ["no", "yes"] * 20)
+    with pytest.raises(ConfigurationError, match="a public table replaces held-out rows"):
+        federate(*rows, public=rows, settings={**SETTINGS, "data.test_share": 0.2})

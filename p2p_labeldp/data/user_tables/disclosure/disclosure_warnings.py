@@ -25,11 +25,12 @@ from p2p_labeldp.data.user_tables.disclosure.personal_columns import is_contact,
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import (
     column_of,
     revealed_by,
+    revealed_by_groups,
     revealing_categories,
     revealing_checkboxes,
     values_and_places,
 )
-from p2p_labeldp.data.user_tables.findings import Finding, quoted
+from p2p_labeldp.data.user_tables.findings import Finding, columns_to_keep, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.user_io import remedies
 
@@ -247,6 +248,20 @@ def about_gaps(rows: Rows, findings: Iterable[Finding], labels: npt.NDArray[np.i
     text = f"the gaps of {listed} give labels away, so keep such a column only if these labels may be public"
     answer = tuple(word for name in revealing for word in ("--leave-out", name))
     return [Finding(text=text, answer=answer, open=True, reads_labels=True, kind=DISCLOSURE)] if revealing else []
+
+
+def about_many_values(rows: Rows, findings: Iterable[Finding], labels: npt.NDArray[np.integer]) -> list[Finding]:
+    """Returns a note on each column that is left out for its many values, and gives labels away, as a diagnosis does.
+
+    A poor verdict advises keeping such columns. That advice is saved, so it cannot spare the revealing ones.
+    """
+    notes = []
+    for name in columns_to_keep(findings):
+        revealed, _ = revealed_by_groups(rows.column(name).codes.astype(np.int64), labels)
+        if revealed:
+            text = f"{name!r} is left out; keep it only if labels may be public, because it reveals {revealed}"
+            notes.append(Finding(text=text, reads_labels=True, kind=DISCLOSURE))
+    return notes
 
 
 def _is_definition(ranges: Ranges) -> bool:

@@ -32,7 +32,8 @@ _CONTACT_NAME = re.compile(
     r"(?i)name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|iban|passport"
     r"|(?<![a-z])ssn|ssn(?![a-z])"  # not "breathlessness"
 )
-_BIRTH = re.compile(r"birth(?!s|_?(weight|wt|rate|ord|outcome))")
+_BIRTH = re.compile(r"birth(?!s|_?(weight|wt|rate|ord|outcome))|(^|_)dob(_|$)|geburts(datum|tag)")
+_MOBILE = re.compile(r"(^|_)mobile(_?(no|nr|number))?$")
 _NO_DAY_OF_BIRTH = re.compile(r"(^|_)(at|y|yr|year)_?(of_?)?birth$|birth_?(y|yr|year)$")  # a year says only the age
 SMALLEST_ID = 10_000  # smaller numbers are usually counts or years
 _PEOPLE = re.compile(rf"(^|_){PERSON_WORDS}s?(_?(id|code|no|nr|number|name))?$|^([pu]?id|[gu]uid)$")
@@ -76,7 +77,8 @@ def is_named_as_personal(name: str, *, largest: float | None = None) -> bool:
     spelled = words(name)
     is_count = largest is not None and largest < SMALLEST_ID
     names_birthday = _BIRTH.search(spelled) and not _NO_DAY_OF_BIRTH.search(spelled)
-    return bool((_CONTACT_NAME.search(name) and not is_count) or names_birthday or PLACE.search(spelled))
+    names_contact = _CONTACT_NAME.search(name) or (largest is not None and _MOBILE.search(spelled))
+    return bool((names_contact and not is_count) or names_birthday or PLACE.search(spelled))
 
 
 def names_people_clearly(name: str, texts: Sequence[str]) -> bool:

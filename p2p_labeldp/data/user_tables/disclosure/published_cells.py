@@ -35,7 +35,6 @@ from p2p_labeldp.user_io.remedies import remedy
 _EVERYBODY = "everybody who has the learner's address can see"
 _FEW_TEXTS = 3  # fewer are usually the answers of a questionnaire, such as yes and no
 _WORDS_OF_A_COMMENT = 7  # the longest steps of usual scales have fewer
-_COORDINATE = re.compile(r"(?i)latitude|longitude|^(lat|lon|lng)$")
 _DATE_OR_LINK = re.compile(r"\d[./-]\d\d?[./-]\d|://")
 
 
@@ -130,7 +129,9 @@ def _is_personal(column: ColumnReading, single_texts: list[str]) -> bool:
     if isinstance(column, NumberColumn):
         if column.extremes is None:
             return False
-        return bool(_COORDINATE.search(column.name)) or (has_personal_name and column.median >= SMALLEST_ID)
+        is_yes_or_no = set(column.extremes) <= {0, 1, 2}
+        as_in_a_run = not is_yes_or_no and is_named_as_personal(column.name, largest=column.extremes[1])
+        return as_in_a_run or (has_personal_name and column.median >= SMALLEST_ID)
     if isinstance(column, ManyCategoryColumn) and names_people_clearly(column.name, column.answers):
         return True
     if any(len(text.split()) >= _WORDS_OF_A_COMMENT for text in single_texts):

@@ -233,7 +233,8 @@ def _revealing(
     for parts, sentence in revealed.sentences.items():
         # A part is a feature, or what stands before the equals sign of several features.
         groups = ([part] if part in sources else [name for name in names if column_of(name) == part] for part in parts)
-        sentences.setdefault(tuple(dict.fromkeys(sources[name] for group in groups for name in group)), sentence)
+        columns = tuple(dict.fromkeys(sources[name] for group in groups for name in group))
+        sentences.setdefault(columns, _naming_the_column(sentence, parts[0], columns[0]))
 
     findings = []
     for are_kept in (False, True):
@@ -245,3 +246,9 @@ def _revealing(
             question = question_about(columns, f"{text}: {disclosure_warnings.UNPROTECTED}", kept=kept, python=python)
             findings.append(replace(question, reads_labels=True))
     return [*findings, *(Finding(text=text, reads_labels=True, kind="ranges") for text in revealed.notes)]
+
+
+def _naming_the_column(sentence: str, feature: str, column: str) -> str:
+    """Replaces the feature with which a sentence begins, such as ``code=Z00``, by what the user sees in the table."""
+    subject = f"a gap in {column!r}" if feature == f"{column} missing" else repr(column)
+    return sentence.replace(f"{feature!r} alone", f"{subject} alone", 1)

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from p2p_labeldp.data.user_tables.findings import short
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.user_io.decoding import SAVE_AS_UTF8, WrongEncoding
+from p2p_labeldp.user_io.decoding import SAVE_AS_UTF8, WrongEncoding, means_utf8
 from p2p_labeldp.user_io.remedies import Wording
 
 ENCODING = "data.encoding"
@@ -41,6 +41,8 @@ def explained(encoding: str | None) -> Iterator[None]:
         yield
     except WrongEncoding as exc:
         remedy = "write " + _USUAL + ", or save the table as UTF-8"
+        if not means_utf8(encoding):
+            remedy = "name no encoding if the file is UTF-8; the usual others are " + _USUAL
         if exc.is_stray_zero:
             remedy = (
                 "if only some cells have one, " + _option("utf-8") + " ignores it; otherwise save the table as UTF-8"

@@ -267,3 +267,43 @@ def test_open_round_asks_only_before_a_new_round(column):
     asyncio.run(interrupted(**{"data.keep": [column]}))
     with pytest.warns(UserWarning, match=repr(column)):
         asyncio.run(interrupted())
+
+
+def test_several_questions_are_called_questions_and_belong_to_the_table(told):
+    save(LEAKS["code"].assign(ill=TIDY["ill"].mask(TIDY.index == 7, "kuru"), phone=LEAKS["phone"]["phone"]))
+    status, screen = told(*RUN)
+    assert (status, "note:" in screen) == (2, False)
+    assert "question: 'phone' may identify" in screen
+    assert "p2p-labeldp: TABLE: 3 questions above are open" in screen
+
+
+@pytest.mark.parametrize(
+    ("values", "subject"),
+    [(np.where(IS_ILL, "E11", "Z00"), "'x'"), (TIDY["crp"].mask(IS_ILL & (TIDY.index % 2 == 0)), "a gap in 'x'")],
+)
+def test_a_question_names_the_column_and_not_its_feature(told, values, subject):
+    save(TIDY.assign(x=values))
+    assert f": {subject} alone reveals" in told(*RUN)[1]
+
+
+@pytest.mark.parametrize(
+    ("name", "low"),
+    [("DOB", 19_400_101), ("Geburtsdatum", 19_400_101), ("mobile", 10**10), ("gps_lat", 50), ("zip", 3000)],
+)
+def test_a_run_and_a_learner_ask_about_the_same_personal_numbers(told, name, low):
+    frame = TIDY.assign(**{name: low + np.arange(ROWS) % 7 * 3})
+    save(frame)
+    assert f"--leave-out {name}," in told(*RUN)[1]
+    save(frame.drop(columns="ill"))
+    status, screen = told("learner", "t.csv", "--classes=no,yes", "--key=k", "--out=out")
+    assert (status, f"--leave-out {name}," in screen) == (2, True)
+
+
+@pytest.mark.parametrize("is_revealing", [True, False])
+def test_the_advice_to_keep_a_column_of_many_values_says_if_it_reveals_labels(told, is_revealing):
+    frame = pd.concat([TIDY] * 4, ignore_index=True).assign(crp=np.random.default_rng(1).gamma(2, 3, 4 * ROWS))
+    letters = np.where((frame["ill"] == "yes") if is_revealing else frame.index % 2, "C", "Z")
+    save(frame.assign(icd=[f"{letter}{10 + row // 2 % 13}" for row, letter in enumerate(letters)]))
+    for said in (told("look", *TABLE)[1], told(*RUN, "--out=out")[1]):
+        assert ("'icd' is left out; keep it only if labels may be public" in said) == is_revealing
+    assert not any(b"keep it only" in file.read_bytes() for file in Path("out").iterdir())

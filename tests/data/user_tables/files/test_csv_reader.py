@@ -175,3 +175,7 @@ def test_a_file_with_only_separators_is_empty(tmp_path):
 def test_the_header_below_a_declared_separator_is_not_taken_for_a_row(tmp_path):
     rows = read(written(tmp_path, "sep=;\na;b\n1;2\n3;4\n"))
     assert (rows.lines, rows.notes) == ([3, 4], [])
+
+
+def test_the_remedy_for_a_wrong_encoding_is_not_only_that_encoding(tmp_path):
+    assert "name no encoding if the file is UTF-8" in refused(tmp_path, "Łódź,b\n1,x\n".encode(), encoding="cp1252")
