@@ -29,6 +29,7 @@ FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly c
 USEFUL_AUC = 0.7
 _USEFUL_LOW = 0.6
 _CHANCE = 3.72  # standard errors above 1/2 that the AUC of shuffled labels exceeds in one of 10,000 tables
+_VAGUE = 0.5  # width of the accuracy's interval above which it can hold both guessing and a good model
 _LUCK = 0.01  # a model is not called useful if guessing would get as many rows right with a larger probability
 
 
@@ -152,6 +153,8 @@ def verdict_of(
     if like_guessing and not beats_constant:
         usefulness = Usefulness.NONE
         reason = f"no better than {other}, as far as {total} {source} show"
+        if not counts.is_exact and interval[1] - interval[0] > _VAGUE:
+            reason += "; they are so few that the noise could also hide a good model"
     elif risk is not None:
         usefulness, reason = _by_ranking(risk, names, rows, source, noise=auc_noise(counts, 0.5))
     elif skill < SMALL_SKILL or hits <= baseline:

@@ -150,3 +150,11 @@ def test_too_few_rows_for_an_epsilon_cannot_test_a_model():
     assert not held_out_counts.can_test(120, classes=2, epsilon=0.01)
     assert not held_out_counts.can_test(10**6, classes=2, epsilon=0.0)
     assert not held_out_counts.can_test(0, classes=2, epsilon=math.inf)
+
+
+@pytest.mark.parametrize(("rows", "epsilon", "is_vague"), [(24, 0.2, True), (2000, 1.0, False), (6, math.inf, False)])
+def test_a_poor_verdict_says_if_the_noise_could_hide_a_good_model(rows, epsilon, is_vague):
+    places = np.arange(rows)
+    verdict = judged(places // 2 % 2, places % 2, None, epsilon=epsilon, rng=random.Random(1))
+    assert verdict.usefulness is Usefulness.NONE
+    assert ("could also hide a good model" in verdict.sentence) == is_vague

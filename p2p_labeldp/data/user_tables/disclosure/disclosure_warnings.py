@@ -110,7 +110,12 @@ def in_table(rows: Rows, found: Features, *, label: str, kept: Collection[str] =
     ]
     findings += [Finding(text=text, kind=DISCLOSURE) for text in named_like_the_label(used, label)]
     hashes = row_hashes(found.columns)
-    findings += _about_repeated_people(repeated_people.in_table(rows, found, hashes, label=label), kept, "data.keep")
+    repeated = repeated_people.in_table(rows, found, hashes, label=label)
+    if REPEATED_PEOPLE in kept:  # to accept the rows is not to publish whose they are
+        asked = {finding.column for finding in findings}
+        codes = [name for name in repeated if name in used and name not in asked and name not in kept]
+        findings += [question_about([name], about_personal(name), kept=kept) for name in codes]
+    findings += _about_repeated_people(repeated, kept, "data.keep")
     if any(finding.open for finding in found.findings):  # an answer can add a column that tells the rows apart
         return findings
     return [*findings, *_equal_rows(found.columns, hashes)]

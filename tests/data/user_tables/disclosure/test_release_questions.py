@@ -307,3 +307,11 @@ def test_the_advice_to_keep_a_column_of_many_values_says_if_it_reveals_labels(to
     for said in (told("look", *TABLE)[1], told(*RUN, "--out=out")[1]):
         assert ("'icd' is left out; keep it only if labels may be public" in said) == is_revealing
     assert not any(b"keep it only" in file.read_bytes() for file in Path("out").iterdir())
+
+
+@pytest.mark.parametrize("codes", [TIDY.index // 4, [f"P{row // 12}" for row in TIDY.index]], ids=["numbers", "texts"])
+def test_a_code_that_would_be_a_feature_is_asked_about_once_several_rows_are_accepted(told, codes):
+    save(TIDY.assign(subject=codes))
+    status, screen = told(*RUN, "--keep=several rows")
+    assert (status, "'subject' may identify a person" in screen) == (2, True)
+    assert told(*RUN, "--keep=several rows", "--leave-out=subject")[0] == 0
