@@ -150,9 +150,9 @@ def test_a_round_resumes_from_its_stored_columns_whatever_the_rules_become(learn
 
 def test_a_call_resumes_from_its_stored_columns(monkeypatch, recwarn):
     frame = pytest.importorskip("pandas").read_csv("questions.csv").drop(columns="trust")
-    interrupted_call(frame, settings={"data.keep": ["state"]})
+    interrupted_call(frame, settings={"data.keep": ["state", "zip"]})
     change_the_rules(monkeypatch)
-    interrupted_call(frame, settings={"data.keep": ["state"]})
+    interrupted_call(frame, settings={"data.keep": ["state", "zip"]})
     assert any(KEPT_AS_STORED in str(warning.message) for warning in recwarn)
 
 

@@ -17,7 +17,7 @@ from p2p_labeldp.reports import privacy_answer
 pytestmark = pytest.mark.medium
 
 LIMIT = "Some people are protected less"
-TABLE = ["visits.csv", "--label=ill", "--keep=several rows"]
+TABLE = ["visits.csv", "--label=ill", "--keep=several rows", "--leave-out=kod"]
 
 
 @pytest.fixture(autouse=True)
