@@ -16,7 +16,7 @@ FRAMES = {
 @pytest.mark.parametrize("library", FRAMES)
 def test_the_rows_of_a_frame_are_selected_by_position(library):
     fits = []
-    rehearse(lambda *given: fits.append(given), AGES[:, None], FRAMES[library](), np.array([0, 1]))
+    rehearse(lambda *given: fits.append(given), AGES[:, None], FRAMES[library](), np.array([0, 1]), len(AGES))
     [(array, frame, _)] = fits
     assert len(array) == 200
     assert np.array_equal(frame["age"], array[:, 0])

@@ -89,6 +89,6 @@ def test_the_encoder_also_serves_released_labels_and_the_predictions_of_a_run(ex
     y = LABELS[3]
     encoder, forest = example["new_encoder"](), RandomForestClassifier(min_samples_leaf=5, random_state=0)
     assert release_labels(encoder.fit_transform(FRAME), y, keep="*job*").y.shape == y.shape
-    run = simulate(FRAME, y, seed=0)
+    run = simulate(FRAME, y, seed=0, settings={"data.keep": ["job"]})
     model = make_pipeline(encoder, forest).fit(FRAME, run.predict(FRAME))
     assert model.score(FRAME, y) > 0.9

@@ -52,7 +52,10 @@ def test_the_column_is_published_once_the_user_asks_again():
 
 def test_a_configuration_that_was_copied_from_the_run_warns_that_it_publishes_the_column(capsys):
     shutil.copy("run/config.json", "copy.json")
-    assert main(["run", "copy.json", "--engine", "population", "--read", "trust:category", "--out", "copied"]) == 0
+    command = ["run", "copy.json", "--engine", "population", "--read", "trust:category", "--out", "copied"]
+    assert main(command) == 2
+    assert "'zip' may identify a person" in capsys.readouterr().err
+    assert main([*command, "--keep", "zip"]) == 0
     warnings = " ".join(capsys.readouterr().err.split())
     assert "'copy.json' is used like a configuration file" in warnings
     assert "publishes the values of 'state', 'fuel', 'zip', even if" in warnings

@@ -63,7 +63,8 @@ start = Host.start
 def start_and_stop(*arguments, **options):
     start(*arguments, **options)
     signal.raise_signal(signal.SIGTERM)
-pathlib.Path("round.toml").write_text("data = {{ csv = 'table.csv', label = 'y' }}\\nexchange.patience = 0")
+data = "data = {{ csv = 'table.csv', label = 'y', keep = ['several rows'] }}"
+pathlib.Path("round.toml").write_text(data + "\\nexchange.patience = 0")
 assert main(["keygen", "k"]) == 0
 learner = f"learner round.toml --key k --listen 127.0.0.1:{{free_ports(1)[0]}}".split()
 with mock.patch.object(Host, "start", start_and_stop):

@@ -101,7 +101,7 @@ def test_column_that_cannot_be_left_out_is_refused(frame):
 
 def test_a_ready_table_with_the_configured_label_among_its_features_is_refused(frame):
     config = load(own_file(""), ["clusters.count=2"])
-    table = user_tables.from_arrays(frame, frame.age > frame.age.median())
+    table = user_tables.from_arrays(frame, frame.index % 7 < 3)
     with pytest.raises(ConfigurationError, match="'ill' given, but the table has it as a feature"):
         run(config, engine="population", seed=None, table=table)
 
