@@ -49,7 +49,7 @@ EXCEPTIONS = {
     "it is about the arguments of another function, or of a method of the result": [
         ("accounting.ledger.history.History", "fresh=", ANYONE),
         ("api.accountant.Accountant", "fresh= n_jobs=", ANYONE),
-        ("api.release_checks._about_copies", "peers=", "LabelDPClassifier()"),
+        ("api.release_checks._GIVE_IDS", "peers=", "LabelDPClassifier()"),
         ("api.classifier_input.", "dtype= groups=", "LabelDPClassifier()"),
         ("api.class_values._check_labels", "keep_default_na=", ANYONE),
         ("api.new_rows._refuse_lost_categories", "keep_default_na=", ANYONE),
