@@ -226,11 +226,13 @@ def test_a_classifier_of_an_earlier_version_predicts_as_its_estimator():
 
 @pytest.mark.parametrize("form", [np.asarray, pd.DataFrame])
 def test_a_forest_that_has_memorised_the_flips_gives_the_true_share_on_its_training_rows_too(form):
-    features, labels = rows(6000)
-    model = LabelDPClassifier(FOREST, mechanism="uniform_rr", epsilon=2.5, random_state=0).fit(form(features), labels)
+    rng = np.random.default_rng(0)
+    features = rng.normal(size=(6000, 5))
+    labels = (2 * features[:, 0] + rng.logistic(size=6000) > 4).astype(int)
+    model = LabelDPClassifier(FOREST, mechanism="uniform_rr", epsilon=2, random_state=0).fit(form(features), labels)
     model = pickle.loads(pickle.dumps(model))
     assert share_ratio(model, form(features), labels) == pytest.approx(1, abs=0.25)
     check_consistency(model, form(features[:50]))
-    mixed = np.vstack([features[:50], rows(50, seed=1)[0]])
+    mixed = np.vstack([features[:50], rng.normal(size=(50, 5))])
     one_by_one = [model.predict_proba(form(row[None]))[0] for row in mixed[::20]]
     assert model.predict_proba(form(mixed))[::20] == pytest.approx(np.array(one_by_one))
