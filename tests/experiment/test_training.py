@@ -2,6 +2,7 @@
 
 import json
 import pickle
+import random
 from dataclasses import replace
 
 import numpy as np
@@ -16,7 +17,7 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.experiment import run_round, training
 from p2p_labeldp.learning import erm
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
-from p2p_labeldp.results import saved_model
+from p2p_labeldp.results import held_out_counts, saved_model
 from p2p_labeldp.results.run_directory import RunDirectory
 
 WITH_RISKS = ["resampling", "masked_counts", "masked_feature_sums", "uniform_rr", "none"]
@@ -124,6 +125,8 @@ def test_other_true_training_labels_change_no_saved_file_if_the_output_is_fixed(
 
     owner, name = (MaskedFeatureSums, "release") if kind == "masked_feature_sums" else (run_round, "play")
     monkeypatch.setattr(owner, name, once(getattr(owner, name)))
+    count = held_out_counts.count  # the noise on the held-out labels is a mechanism's output too
+    monkeypatch.setattr(held_out_counts, "count", lambda *given, **named: count(*given, **named, rng=random.Random(0)))
     files = []
     for labels in (prepared.split.train_labels, 1 - prepared.split.train_labels):
         split, local = replace(prepared.split, train_labels=labels), replace(prepared.study, labels=labels)

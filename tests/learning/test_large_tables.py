@@ -11,7 +11,7 @@ from tests.support.exact_counts import exact_figures
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")  # the markers reveal labels
+@pytest.mark.filterwarnings("ignore:.* alone reveals ")  # the markers do
 def test_sharp_markers_in_a_large_table_give_a_slope_near_one():
     """The seed is fixed. The slope has a standard deviation of about 0.05, so 1 seed in 20 could fail."""
     random = np.random.default_rng(0)
