@@ -15,7 +15,6 @@ import numpy as np
 import numpy.typing as npt
 from sklearn.base import clone
 from sklearn.pipeline import Pipeline
-from sklearn.utils import _safe_indexing, indexable
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.hidden_warnings import hiding
@@ -73,10 +72,12 @@ def classes_of(y: Any, *, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
 
 
 def rows_of(X: Any, positions: npt.NDArray[np.intp]) -> Any:
-    """Selects rows by position. pandas and PyArrow have a method for that, and polars takes them as an index."""
-    if hasattr(X, "columns"):
-        return X.take(positions) if hasattr(X, "take") else X[positions]
-    return _safe_indexing(indexable(X)[0], positions)  # scikit-learn documents this function, despite its name
+    """Selects rows by position. pandas and PyArrow have a method for that, and other arrays take them as an index."""
+    if isinstance(X, Sequence):
+        return [X[position] for position in positions]
+    if hasattr(X, "tocsr"):  # not every sparse format can select rows
+        return X.tocsr()[positions]
+    return X.take(positions) if hasattr(X, "iloc") or hasattr(X, "to_pylist") else X[positions]
 
 
 def rehearse(

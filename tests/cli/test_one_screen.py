@@ -1,7 +1,9 @@
 """The answer of each command fits on one screen, and the short form leaves out no caveat."""
 
 import csv
+import random
 import re
+from functools import partial
 
 import pytest
 from sklearn.datasets import load_breast_cancer
@@ -9,6 +11,7 @@ from support.commands.printed_output import words_of
 from support.commands.screens import Screen
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.results import held_out_counts
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant")
 
@@ -20,6 +23,7 @@ COMMANDS = ("p2p-labeldp ", "p2p_labeldp ", "docker ", "kubectl ")
 @pytest.fixture(autouse=True)
 def _table_with_gaps(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(held_out_counts, "count", partial(held_out_counts.count, rng=random.Random(0)))
     write_table("t.csv", rows=200)
     write_table("all.csv", rows=569)  # enough held-out rows for a useful verdict despite their noise
 

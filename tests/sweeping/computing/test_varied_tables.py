@@ -8,7 +8,6 @@ import pytest
 
 from p2p_labeldp import ConfigurationError, sweep
 from p2p_labeldp.cli import main
-from p2p_labeldp.errors import PrivacyWarning
 
 pytestmark = [pytest.mark.usefixtures("coarse_accountant"), pytest.mark.medium]
 
@@ -41,7 +40,7 @@ def test_a_later_table_gets_its_warning_once(capsys, options, prefix):
 
 
 def test_python_warns_of_a_later_table():
-    with pytest.warns(PrivacyWarning, match="^with table 'telling.csv': 'medicine="):
+    with pytest.warns(UserWarning, match="^with table 'telling.csv': 'medicine'"):
         sweep("mine.toml", vary={"data.csv": ["fair.csv", "telling.csv"]}, trials=1)
 
 
