@@ -97,7 +97,7 @@ class ViewResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     in signed statements, and in results that were saved without it."""
 
 
-class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, repr_omit_defaults=True):
     """Share of held-out rows whose label a model predicts, with its baselines.
 
     Example:

@@ -53,7 +53,7 @@ class RevealingTable(UnsettledTable, PrivacyError):
     """A release was refused, because one of its open questions is about a leak."""
 
     def __reduce__(self) -> tuple[Any, ...]:  # a worker of joblib sends the error to its parent
-        return copyreg.__newobj__, (type(self), *self.args), vars(self)  # type: ignore[attr-defined]
+        return copyreg.__newobj__, (type(self), *self.args), vars(self)  # type: ignore[attr-defined]  # not in the stubs
 
 
 def refuse(findings: Iterable[Finding], *, field: str | None = None) -> None:
