@@ -45,7 +45,8 @@ def test_own_rows_have_no_seed_and_a_built_in_data_set_keeps_seed_0():
 
 @pytest.mark.medium
 def test_with_public_rows_every_row_is_protected():
-    model = federate(X=X[50:], y=Y[50:], public=(X[:50], Y[:50]), classes=[7, 3], settings=QUICK)
+    settings = {key: value for key, value in QUICK.items() if key != "data.test_share"}
+    model = federate(X=X[50:], y=Y[50:], public=(X[:50], Y[:50]), classes=[7, 3], settings=settings)
     assert (model.result.peers, model.result.unprotected, model.classes_.tolist()) == (550, 50, [3, 7])
     assert model.run.parameters.shift == pytest.approx(X[:50].mean(axis=0))
 
@@ -74,7 +75,7 @@ def test_a_frame_is_read_by_name_and_the_commands_read_the_saved_model(tmp_path,
         ({"X": [["a"]] * 600, "y": Y}, "X: numbers are needed"),
         ({"X": X, "y": Y, "data": "digits"}, "data: given together with X"),
         ({"X": X, "y": Y, "public": X}, "public: a pair"),
-        ({"X": X, "y": Y, "public": (X[:, :2], Y)}, "X: 3 features given; 2 are needed"),
+        ({"X": X, "y": Y, "public": (X[:, :2], Y), "settings": {}}, "X: 3 features given; 2 are needed"),
         ({"X": X, "y": Y, "settings": {"data.leave_out": ["a"]}}, "data.leave_out: 'a' given, but an array"),
         ({"X": X, "y": Y, "settings": {"data.sheet": "a"}}, "settings: data.sheet applies to files"),
         ({"X": X, "y": Y, "settings": {"clusters.count": 3}}, "has no effect on private updates"),

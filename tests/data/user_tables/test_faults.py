@@ -255,7 +255,7 @@ def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_pat
     found, choices = ready_command.previewed(looked(tmp_path, columns), Choices())
     assert choices.read == ("crp:pending=", "crp:999=")
     assert "--read crp:999=" in texts(found)
-    assert [one.reads_labels for one in found.findings if "drug=some" in named(one.text)] == [True]
+    assert [one.reads_labels for one in found.findings if "drug" in named(one.text)] == [True]
 
 
 def with_longer_rows(tmp_path, header, row):
