@@ -23,7 +23,7 @@ from contextlib import suppress
 from enum import Enum
 from numbers import Number
 from pathlib import PurePath
-from types import CodeType, FunctionType, ModuleType
+from types import BuiltinMethodType, CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, TypeAlias, cast
 
 import msgspec
@@ -68,10 +68,10 @@ def settings_of(node: type[Node], *, with_main: bool) -> dict[str, ProgramSettin
     """Returns what a program can have changed. ``with_main`` says whether the processes import the main script."""
     settings = {}
     for label, (owner, name) in _places(node).items():
-        if (value := vars(owner).get(name, _ABSENT)) is _ABSENT or isinstance(
-            value, _Generator | np.random.SeedSequence | ModuleType
-        ):
-            continue
+        value = vars(owner).get(name, _ABSENT)
+        draws = isinstance(value, MethodType | BuiltinMethodType) and isinstance(value.__self__, _Generator)
+        if value is _ABSENT or draws or isinstance(value, _Generator | np.random.SeedSequence | ModuleType):
+            continue  # such a method, as after `from numpy.random import laplace`, pickles its generator's state
         settings[label] = ProgramSetting(None, _outline(value))
         with suppress(Exception):  # an object's own way to pickle itself can raise anything
             data, of_main = pickled(value)

@@ -11,6 +11,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.processes]
 PROTOCOL = """
 import random, threading
 import numpy as np
+from numpy.random import laplace
 from p2p_labeldp import Message, Node
 
 FRESH, SEEDED, PLAIN, SCALE = np.random.default_rng(), np.random.default_rng(0), random.Random(0), 1
@@ -25,7 +26,7 @@ class Mirror(Node):
     lock = threading.Lock()
 
     def on_start(self, now):
-        noise = [np.random.laplace(), FRESH.random(), SEEDED.random(), PLAIN.random()]
+        noise = [laplace(), FRESH.random(), SEEDED.random(), PLAIN.random()]
         noise += [FRESH.spawn(1)[0].random(), SEEDED.spawn(1)[0].random()]
         noise += [np.random.default_rng(source).random() for source in (SEEDS.spawn(1)[0], BITS, BITS.spawn(1)[0])]
         self.result = [noise, self.value.epochs, self.rate, self.data, scale()]
