@@ -169,7 +169,7 @@ def test_the_page_has_the_public_names_in_their_order_each_with_its_example(page
 def test_the_page_shows_inherited_methods_and_no_internal_member(page):
     assert '.Simulated.frame"' in page
     assert '.FederatedModel.save"' in page
-    for internal in ('.FederatedModel.of"', "The finished run.", "_sorts_classes"):
+    for internal in ('.FederatedModel.of"', "The finished run.", "_warns_of_texts"):
         assert internal not in page
 
 

@@ -4,17 +4,23 @@ These libraries assume, without checking it, that ``classes_`` is sorted and has
 ``["well", "ill"]``, for example, the scorer ``roc_auc`` takes the last column of ``predict_proba`` for the scores of
 "well", and reports 0.1 for a model whose AUC is 0.9.
 
-So every model sorts its classes, whatever the order of its round's ``classes``.
+The model of ``load_model`` follows that convention. The results of ``simulate``, ``open_round`` and ``federate`` cannot
+adopt it: programs rely on the order of their argument ``classes``, as in ``predict_proba(X)[:, 1]``, and would silently
+get the other class. So their method ``as_classifier`` returns a model like that of ``load_model``, and a result that
+departs from the convention refuses the libraries that would misread it.
 """
 
 from __future__ import annotations
 
+import sys
+from pathlib import PurePath
 from typing import Any, NoReturn, Self
 
-import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, find_caller
+
+_FOLDERS_OF_LIBRARIES = frozenset({"site-packages", "dist-packages"})
 
 
 class FittedClassifier:
@@ -45,21 +51,43 @@ class FittedClassifier:
 
 
 class ResultWithModel(FittedClassifier):
-    """A result that predicts."""
+    """A result that predicts, with the classes in its caller's order."""
 
     __slots__ = ()
+
+    def _has_sorted_classes(self) -> bool:
+        """Returns whether the columns of ``predict_proba`` are in the order that sorting ``y`` would give."""
+        raise NotImplementedError  # abstract
+
+    def _has_type_of_y(self) -> bool:
+        """Returns whether ``classes_`` has the type of the labels with which its user will compare them."""
+        return True
+
+    def _refuse_scores_to_a_library(self) -> None:
+        """Refuses an installed package that would misread ``predict_proba``.
+
+        Libraries such as MAPIE never ask for the tags. They only call that method as the user's own program does, so
+        nothing but the place of the calling code tells the two apart.
+        """
+        caller, _ = find_caller(sys._getframe())
+        if caller is None or _FOLDERS_OF_LIBRARIES.isdisjoint(PurePath(caller.f_code.co_filename).parts):
+            return
+        if not self._has_sorted_classes():
+            raise ConfigurationError(
+                f"they are not sorted, which libraries assume, so {caller.f_globals.get('__name__')} could compute"
+                " wrong figures; give it result.as_classifier() in place of the result",
+                field="classes",
+            )
 
     def __sklearn_tags__(self) -> Any:
         """Refuses a tool that would misread the classes. Tools ask for the tags to learn that they have a classifier.
 
-        Only a result that an earlier version has pickled has classes in another order, on which its program can rely.
         The error must not be a ``ValueError``, ``TypeError`` or ``AttributeError``, which a ``Pipeline`` ignores.
         """
-        order = sorting_order(self.classes_).tolist()  # type: ignore[attr-defined]  # a field or a property
-        if order != sorted(order):
+        if not (self._has_sorted_classes() and self._has_type_of_y()):
             raise ConfigurationError(
-                "scikit-learn's tools would compute wrong figures, because they assume sorted classes; give them"
-                " result.as_classifier() in place of the result",
+                "scikit-learn's tools would compute wrong figures, because they assume sorted classes with the type of"
+                " y; give them result.as_classifier() in place of the result",
                 field="classes",
             )
         return super().__sklearn_tags__()
@@ -69,9 +97,9 @@ class ResultWithModel(FittedClassifier):
         return self
 
 
-def sorting_order(classes: npt.NDArray[Any]) -> npt.NDArray[np.intp]:
-    """Returns the indices that sort the classes. Classes that cannot be compared keep their order."""
+def is_sorted(classes: npt.NDArray[Any]) -> bool:
+    """Returns whether the classes are in ascending order. Classes that cannot be compared are not."""
     try:
-        return np.argsort(classes)
+        return bool(classes.tolist() == sorted(classes.tolist()))
     except TypeError:
-        return np.arange(len(classes))
+        return False

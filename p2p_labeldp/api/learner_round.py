@@ -420,5 +420,4 @@ async def _lead_labels(prepared: PreparedRun, ready: ReadyLearner) -> Simulated:
         values=np.array(ready.source.classes),
         reading=done.reading,
         accountant=await asyncio.to_thread(account_of, done, prepared.kind, seeded=False),
-        _sorts_classes=True,
     )

@@ -17,7 +17,7 @@ from sklearn.base import BaseEstimator, ClassifierMixin
 
 from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.arguments import own_errors
-from p2p_labeldp.api.fitted_classifier import FittedClassifier, sorting_order
+from p2p_labeldp.api.fitted_classifier import FittedClassifier
 from p2p_labeldp.api.frames import as_frame
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -54,7 +54,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
     @property
     def classes_(self) -> npt.NDArray[Any]:
         """The classes, sorted. They have the type of ``y``, or the type that pandas gives the file's label column."""
-        return self._label_values()[sorting_order(self._label_values())]
+        return np.sort(self._label_values())
 
     @cached_property
     def feature_names_in_(self) -> npt.NDArray[Any]:
@@ -89,7 +89,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
 
         Printing the model shows whether they estimate the probabilities of the true classes.
         """
-        return self._scores(X)[:, sorting_order(self._label_values())]
+        return self._scores(X)[:, np.argsort(self._label_values())]
 
     def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
         """Returns the accuracy on true labels. It reads them, so the result is not private.

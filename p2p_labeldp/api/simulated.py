@@ -11,7 +11,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.api import class_values
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.fitted_classifier import ResultWithModel, sorting_order
+from p2p_labeldp.api.fitted_classifier import ResultWithModel, is_sorted
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.data import column_roles
 from p2p_labeldp.data.labels import LabelSpace
@@ -36,20 +36,21 @@ if TYPE_CHECKING:
 class Simulated(Tabular, ResultWithModel):
     """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
 
-    ``frame()`` has a row for each cluster.
+    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
+    each cluster.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
         noisy: The reports that the learner received. Other models can be trained on them at no privacy cost.
         model: A scikit-learn model trained on the reports; None if there were none. It takes encoded rows like
             ``noisy.features``, so give a frame to ``predict`` instead.
-        label_space: The classes in the order of the round, which ``noisy`` and ``sums`` have too.
-        values: What ``predict`` returns for each of these classes, shape (K,). Default: their names.
+        label_space: The classes.
+        values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
         reading: How the columns were read if ``X`` was a frame. Later rows are read in the same way.
         accountant: Privacy cost of the round; None if the true labels were released.
         _values_of_y: The classes with the type of ``y``. Default: ``values``.
+        _asks_for_texts: Whether the caller has chosen texts in place of that type.
         _remark: Why the clusters are much larger than the caller asked for, if they are.
-        _sorts_classes: Whether ``classes_`` is sorted. A result that an earlier version has pickled keeps its order.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -71,9 +72,8 @@ class Simulated(Tabular, ResultWithModel):
     accountant: Accountant | None = None
     _warns_of_texts: bool = False  # migration: unused, but a pickle has the values by their position
     _values_of_y: npt.NDArray[Any] | None = None
-    _asks_for_texts: bool = False  # migration: the same
+    _asks_for_texts: bool = False
     _remark: str = ""
-    _sorts_classes: bool = False
 
     @property
     def epsilon(self) -> float:
@@ -101,8 +101,8 @@ class Simulated(Tabular, ResultWithModel):
 
     @property
     def classes_(self) -> npt.NDArray[Any]:
-        """The classes as ``predict`` returns them, sorted as in scikit-learn."""
-        return self._class_values()[self._column_order()]
+        """The classes in their order, as ``predict`` returns them."""
+        return np.array(self.label_space.classes) if self.values is None else self.values
 
     @property
     def sums(self) -> npt.NDArray[np.int64] | None:
@@ -123,7 +123,7 @@ class Simulated(Tabular, ResultWithModel):
         Raises:
             ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
         """
-        return np.asarray(self._class_values()[self._predict_indices(X)])
+        return np.asarray(self.classes_[self._predict_indices(X)])
 
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
@@ -133,8 +133,10 @@ class Simulated(Tabular, ResultWithModel):
         says which method was used.
 
         Raises:
-            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities.
+            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities. It is also raised if an
+                installed package calls this method and the classes are not sorted; give it ``as_classifier()``.
         """
+        self._refuse_scores_to_a_library()
         model = self._require_model()
         if not hasattr(model, "predict_proba"):
             raise ConfigurationError(
@@ -147,7 +149,7 @@ class Simulated(Tabular, ResultWithModel):
             scores[:] = model_scores
         else:
             scores[:, model.classes_.astype(np.int64)] = model_scores
-        return scores[:, self._column_order()]
+        return scores
 
     def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
         """Fraction of rows that are predicted correctly.
@@ -162,8 +164,8 @@ class Simulated(Tabular, ResultWithModel):
     def as_classifier(self) -> SavedClassifier:
         """Returns the model as a plain scikit-learn classifier, as ``load_model`` would for this run.
 
-        It holds no reports, and reads an array by the columns of the training table. Give it to libraries that need
-        more than the predictions, such as ``feature_names_in_``.
+        Give this to scorers, explainers and other libraries, because they assume sorted classes. Its ``classes_`` are
+        sorted and have the type of the labels, and it reads an array by the columns of the training table.
 
         Raises:
             ConfigurationError: No peer reported, so there is no model.
@@ -178,11 +180,13 @@ class Simulated(Tabular, ResultWithModel):
         columns = tuple(NumberColumn(name=f"x{place}", median=median) for place, median in enumerate(medians))
         return TableReading(label="y", classes=self.label_space.classes, columns=columns)
 
-    def _class_values(self) -> npt.NDArray[Any]:
-        return np.array(self.label_space.classes) if self.values is None else self.values
+    def _has_sorted_classes(self) -> bool:
+        if self._values_of_y is None:
+            return is_sorted(self.classes_)
+        return is_sorted(self._values_of_y) and (not self._asks_for_texts or is_sorted(self.classes_))
 
-    def _column_order(self) -> npt.NDArray[np.intp]:
-        return sorting_order(self._class_values()) if self._sorts_classes else np.arange(len(self.label_space))
+    def _has_type_of_y(self) -> bool:
+        return self._values_of_y is None or self._asks_for_texts or self.classes_.tolist() == self._values_of_y.tolist()
 
     def _require_model(self) -> Any:
         if self.model is None:

@@ -230,7 +230,7 @@ def simulate(
         reading=run.reading,
         accountant=account_of(run, kind, seeded=run_seed is not None),
         _values_of_y=values,
-        _sorts_classes=True,
+        _asks_for_texts=labels == "text",
         _remark=_remark_on_clusters(run, count_is_given=CLUSTERS.key in resolved.typed),
     )
 

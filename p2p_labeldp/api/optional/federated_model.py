@@ -15,7 +15,7 @@ from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, Upda
 from p2p_labeldp.api import class_values, new_rows
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import own_errors
-from p2p_labeldp.api.fitted_classifier import ResultWithModel, sorting_order
+from p2p_labeldp.api.fitted_classifier import ResultWithModel, is_sorted
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.cells import cell_text
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
@@ -42,11 +42,12 @@ if TYPE_CHECKING:
 class FederatedModel(Tabular, ResultWithModel):
     """Result of ``federate``: a model from rounds of private updates, with its guarantees.
 
-    ``frame()`` has a row for each adversary.
+    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
+    each adversary.
 
     Args:
         run: The finished run. It holds no protected row.
-        classes_: The classes, sorted as in scikit-learn. The columns of ``predict_proba`` have this order.
+        classes_: The classes, in the order of the columns of ``predict_proba``.
         accountant: Privacy cost of the rounds, for data sets that differ in one label. It counts as many reports as a
             peer may send. The central guarantee in ``result`` is for data sets that differ by one peer.
         notes: Which rows are not protected, and how the columns were read.
@@ -73,7 +74,6 @@ class FederatedModel(Tabular, ResultWithModel):
     _manifest: bytes | None = None
     _files: Mapping[str, bytes] | None = None  # of a loaded model, so that saving it again keeps its signature
     _origins: str = ""  # the text of origins.json
-    _class_order: npt.NDArray[np.intp] | None = None  # sorts the saved classes; a pickle of an earlier version has none
 
     @classmethod
     def of(
@@ -104,9 +104,8 @@ class FederatedModel(Tabular, ResultWithModel):
         elif reports:  # only the noise in the reports protects against readers of the models
             accountant.record(PureRelease(mechanism="updates", level=epsilon, times=reports), seeded=seeded)
         values = np.array(run.model.reading.classes if classes is None else classes)
-        order = sorting_order(values)
-        model = cls(run=run, classes_=values[order], accountant=accountant, notes=tuple(notes), _class_order=order)
-        return replace(model, warnings=tuple(warnings), _keys=keys, _manifest=manifest)
+        model = cls(run=run, classes_=values, accountant=accountant, notes=tuple(notes), warnings=tuple(warnings))
+        return replace(model, _keys=keys, _manifest=manifest)
 
     @classmethod
     @own_errors
@@ -115,8 +114,8 @@ class FederatedModel(Tabular, ResultWithModel):
 
         Args:
             directory: The directory of the run.
-            classes: The values that ``predict`` returns. The files hold only strings, so by default they are
-                numbers or booleans if all parse as such, and otherwise strings.
+            classes: The values that ``predict`` returns, in the saved order. The files hold only strings, so by default
+                they are numbers or booleans if all parse as such, and otherwise strings.
 
         Raises:
             ConfigurationError: The directory holds no run of private updates, or does not pass the command ``verify``.
@@ -124,11 +123,8 @@ class FederatedModel(Tabular, ResultWithModel):
         with renaming_field({"DIR": "directory"}):
             run, files = saved_run.load(directory)
         texts = run.model.reading.classes
-        if classes is not None:
-            value_of = {normalised(cell_text(value)): value for value in classes}
-            if len(classes) != len(texts) or value_of.keys() != set(map(normalised, texts)):
-                raise ConfigurationError(f"the model has the classes {', '.join(texts)}; give these", field="classes")
-            classes = [value_of[normalised(text)] for text in texts]
+        if classes is not None and [normalised(cell_text(value)) for value in classes] != list(map(normalised, texts)):
+            raise ConfigurationError(f"the model has the classes {', '.join(texts)}, in this order", field="classes")
         notes = [updates_summary.unprotected(run.result), *run.result.notes]
         return replace(cls.of(run, classes=_values(texts) if classes is None else classes, notes=notes), _files=files)
 
@@ -138,13 +134,17 @@ class FederatedModel(Tabular, ResultWithModel):
         return self.run.result
 
     def predict_proba(self, X: Any) -> Floats:
-        """Returns a score for each class, shape (n, K), ordered as ``classes_``. With two classes, scores are risks.
+        """Returns a score for each class, shape (n, K). With two classes, scores are risks.
 
         The columns of a data frame are found by their names, and those of an array by their order. A missing number
         gets the median, with a warning if the unprotected rows had no gaps in its column.
+
+        Raises:
+            ConfigurationError: An installed package calls this method and the classes are not sorted; give it
+                ``as_classifier()``.
         """
-        scores = self._scores(X)
-        return scores if self._class_order is None else scores[:, self._class_order]
+        self._refuse_scores_to_a_library()
+        return self._scores(X)
 
     @own_errors
     def _scores(self, X: Any) -> Floats:
@@ -167,7 +167,7 @@ class FederatedModel(Tabular, ResultWithModel):
         If there are two classes and one is rare, the rare class is predicted whenever its score exceeds a threshold.
         Choosing the more probable class instead would miss most of its cases.
         """
-        return np.asarray(self._saved_classes()[self._predict_indices(X)])
+        return np.asarray(self.classes_[self._predict_indices(X)])
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
         """Returns the accuracy on true labels, as ``SavedClassifier.score`` does. The result is not private."""
@@ -176,11 +176,12 @@ class FederatedModel(Tabular, ResultWithModel):
     def as_classifier(self) -> SavedClassifier:
         """Returns the model as a plain scikit-learn classifier, as ``load_model`` would for this run.
 
-        Give it to libraries that need more than the predictions, such as ``feature_names_in_``.
+        Give this to scorers, explainers and other libraries, because they assume sorted classes. Its ``classes_`` are
+        sorted and have the type of the labels, and it reads an array by the columns of the training table.
         """
         from p2p_labeldp.api.saved_classifier import SavedClassifier
 
-        return SavedClassifier(self.run.model, self._saved_classes())
+        return SavedClassifier(self.run.model, self.classes_)
 
     @own_errors
     @plain_arguments
@@ -193,8 +194,8 @@ class FederatedModel(Tabular, ResultWithModel):
             else:
                 claimed.write_files(self._files)
 
-    def _saved_classes(self) -> npt.NDArray[Any]:
-        return self.classes_ if self._class_order is None else self.classes_[np.argsort(self._class_order)]
+    def _has_sorted_classes(self) -> bool:
+        return is_sorted(self.classes_)
 
     def _predict_indices(self, X: Any) -> npt.NDArray[np.int64]:
         return self.run.model.predicted(self._scores(X))

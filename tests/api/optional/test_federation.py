@@ -47,7 +47,7 @@ def test_own_rows_have_no_seed_and_a_built_in_data_set_keeps_seed_0():
 def test_with_public_rows_every_row_is_protected():
     settings = {key: value for key, value in QUICK.items() if key != "data.test_share"}
     model = federate(X=X[50:], y=Y[50:], public=(X[:50], Y[:50]), classes=[7, 3], settings=settings)
-    assert (model.result.peers, model.result.unprotected, model.classes_.tolist()) == (550, 50, [3, 7])
+    assert (model.result.peers, model.result.unprotected, model.classes_.tolist()) == (550, 50, [7, 3])
     assert model.run.parameters.shift == pytest.approx(X[:50].mean(axis=0))
 
 
@@ -118,7 +118,7 @@ def test_what_is_no_whole_model_is_refused_and_load_gives_the_configuration(tmp_
     federate(X=X, y=Y, settings=QUICK).save(tmp_path / "run")
     assert FederatedModel.load(tmp_path / "run", classes=["3", "7"]).classes_.tolist() == ["3", "7"]
     with pytest.raises(ConfigurationError, match=r"^classes: .*3, 7"):
-        FederatedModel.load(tmp_path / "run", classes=[7, 4])
+        FederatedModel.load(tmp_path / "run", classes=[7, 3])
     assert load(tmp_path / "run").updates.rounds == QUICK["updates.rounds"]
     (tmp_path / "run" / "result.json").write_text((tmp_path / "run" / "result.json").read_text() + " ")
     with pytest.raises(ConfigurationError, match=r"^directory: .*result\.json: differs"):
