@@ -1,7 +1,6 @@
 PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
-OLDEST ?= .venv-oldest
 UV := .venv-uv/bin/uv
 WINE_SECONDS ?= $(if $(filter-out @.ci/windows-tests,$(TESTS)),3600,900)
 BASE ?= p2p-labeldp-base
@@ -14,7 +13,7 @@ WORKERS := -n 5 --dist loadfile --no-loadscope-reorder --last-failed-no-failures
 # tests/file_times.txt has the times of all slow tests at the usual depth, so no other run can be compared with it.
 GROWTH := $(if $(TESTS)$(filter full,$(TEST_DEPTH)),,--growth)
 
-.PHONY: help install package versions demo docs generated check test test-slow test-all test-windows coverage uv oldest test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
+.PHONY: help install package versions demo docs generated check test test-slow test-all test-windows coverage uv lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -33,15 +32,6 @@ uv: $(UV)
 $(UV):
 	$(PYTHON) -m venv .venv-uv
 	.venv-uv/bin/pip install --quiet uv
-
-oldest: $(OLDEST)/.installed
-$(OLDEST)/.installed: pyproject.toml | $(UV)
-	$(PYTHON) -m venv --clear $(OLDEST)
-	$(UV) pip install --quiet --python $(OLDEST) --resolution lowest-direct --editable '.[test]'
-	touch $@
-
-test-oldest: oldest  ## the tests with the oldest releases that pyproject.toml allows, in .venv-oldest; TESTS=... selects tests
-	$(TESTING) $(OLDEST)/bin/pytest -o cache_dir=.pytest_cache/oldest $(or $(TESTS),$(WORKERS)) -W default
 
 demo:  ## installs only the package, and runs one round with 455 peers
 	@$(STEP) demo
@@ -101,4 +91,4 @@ soak-kubernetes: install  ## drains, cuts off and loses nodes and ends pods duri
 	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes $(SOAK)
 
 clean:  ## remove what make made
-	rm -rf $(VENV) $(OLDEST) .venv-ci .venv-python .venv-uv build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
+	rm -rf $(VENV) .venv-ci .venv-uv build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache

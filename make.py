@@ -22,8 +22,8 @@ import textwrap
 import time
 from pathlib import Path
 
-OLDEST = (3, 11)
-PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")  # for which the tested versions have wheels; .ci/wheels checks that
+OLDEST = (3, 14)
+PYTHONS = ("3.14", "3.15")  # for which the tested versions have wheels; .ci/wheels checks that
 VENV = Path(os.environ.get("VENV") or ".venv")
 BIN = VENV / ("Scripts" if sys.platform == "win32" else "bin")
 TESTED_VERSIONS = Path("tests/versions.txt")
@@ -98,7 +98,7 @@ def suitable_python():
             return shutil.which(name)
     remedy = "Install a newer one from https://www.python.org/downloads/"
     if sys.platform == "darwin":
-        remedy += " or with `brew install python@3.13`"
+        remedy += " or with `brew install python@3.14`"
     versions = (".".join(map(str, version[:2])) for version in (OLDEST, sys.version_info))
     problem = "p2p_labeldp needs Python {} or newer, but this is Python {}.".format(*versions)
     return sys.exit(f"{problem} {remedy}, and run this command again in a new terminal.")
@@ -178,7 +178,7 @@ def without_wheel(package, python):
     """Returns the message for a package of which no suitable release has a wheel for this version of Python."""
     problem = f"pip finds no suitable wheel of {package} for Python {python} on this computer, and nothing is compiled."
     working = (
-        f"Python {PYTHONS[0]} to {PYTHONS[-1]} work on Linux with glibc 2.34 or later, on macOS 14 or later with"
+        f"Python {' and '.join(PYTHONS)} work on Linux with glibc 2.34 or later, on macOS 14 or later with"
         " Apple silicon, and on Windows for x86-64."
     )
     other = [version for version in PYTHONS if version != python][-1]

@@ -62,7 +62,7 @@ def test_after_failed_checks_the_script_goes_on_and_ends_with_the_commands_that_
         "stage check_tests make passes",
         "start one check make lint docs",
         "finish one",
-        "stage check_tests make test-oldest TESTS='-q @list'",
+        "stage check_tests make test-windows TESTS='-q @list'",
         "stage check make passes",
         "echo continued",
     ]
@@ -73,7 +73,7 @@ def test_after_failed_checks_the_script_goes_on_and_ends_with_the_commands_that_
     assert commands.splitlines() == [
         "VENV=.venv-ci TEST_DEPTH=full make test TESTS='--last-failed'",
         "VENV=.venv-ci TEST_DEPTH=full make lint docs",
-        "VENV=.venv-ci TEST_DEPTH=full make test-oldest TESTS='-q @list --last-failed'",
+        "VENV=.venv-ci TEST_DEPTH=full make test-windows TESTS='-q @list --last-failed'",
     ]
 
 

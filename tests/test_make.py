@@ -70,7 +70,7 @@ def test_a_package_without_any_wheel_is_named_with_the_pythons_that_work(make, a
         make.package()
     message = " ".join(str(stopped.value).split())
     assert "wheel of numpy for Python 3.99" in message
-    assert f"Python {PYTHONS[0]} to {PYTHONS[-1]} work" in message
+    assert f"Python {' and '.join(PYTHONS)} work" in message
     assert message.endswith(f"{PYTHONS[-1]} make.py demo")
     assert list(make.BIN.iterdir()) == []
 
@@ -103,4 +103,4 @@ def test_a_long_installation_says_what_it_is_doing(make, tmp_path, capsys):
 def test_the_same_pythons_are_promised_everywhere(make):
     assert list(make.PYTHONS) == PYTHONS
     for page in ("README.md", "docs/guide/tutorial.md"):
-        assert f"Python {PYTHONS[0]} to {PYTHONS[-1]}" in (ROOT / page).read_text(encoding="utf-8")
+        assert f"Python {' or '.join(PYTHONS)}" in (ROOT / page).read_text(encoding="utf-8")

@@ -29,9 +29,12 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
           cache: pip
           cache-dependency-path: tests/versions.txt
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
@@ -41,7 +44,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [macos-latest, windows-latest]
-        python-version: ["3.11", "3.x"]  # the oldest and the newest
+        python-version: ["3.14", "3.x"]  # the oldest and the newest
         include:
           - { os: macos-latest, make: make, python: .venv/bin/python }
           - { os: windows-latest, make: python make.py, python: .venv\Scripts\python }

@@ -32,11 +32,11 @@ MAIL = "--set=exchange.mail=600", "--set=exchange.patience=86400"
 def node():
     program = shutil.which("node")
     if program is None:
-        pytest.skip("needs Node.js 20 or newer")
-    version = subprocess.check_output([program, "--version"], text=True)  # such as v20.11.0
+        pytest.skip("needs Node.js 26 or newer")
+    version = subprocess.check_output([program, "--version"], text=True)  # such as v26.15.1
     major, _, _ = version.removeprefix("v").partition(".")
-    if int(major) < 20:
-        pytest.skip("needs Node.js 20 or newer")
+    if int(major) < 26:
+        pytest.skip("needs Node.js 26 or newer")
     return program
 
 
