@@ -8,8 +8,6 @@ of 1e-4. The accountant here covers or bounds all label counts in both direction
 The second table has the planning of rosters, and the third a peer's check of the largest rosters.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

@@ -13,8 +13,6 @@ trials alone, which miss more often.
 The exit status is 1 if a fault is found with fewer than 95 % of the seeds, or if a real audit has another result.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Callable

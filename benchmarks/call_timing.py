@@ -40,8 +40,6 @@ One run with ``--in-memory 5000`` on a busy computer gave these times in microse
     report         1,188    332.5       0.8 +/- 1.2   181 +/- 1.5
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import gc

@@ -7,8 +7,6 @@ other programs on the computer hardly change.
     python benchmarks/crypto_cost.py [exchanges]
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

@@ -15,8 +15,6 @@ The exit status is 1 if a step fails, a peer misses a round, or a protected valu
 ``--set``, are passed to ``deploy``.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

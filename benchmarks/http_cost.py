@@ -6,8 +6,6 @@ The bare connection is the floor: it connects, sends as many bytes each way and 
 run in turns in one process, so other programs slow down both. The smallest value of all rounds counts.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

@@ -10,8 +10,6 @@ Each call is one run, because the memory is the maximum of the process. The tabl
 and four categories with 3 to 15 values.
 """
 
-from __future__ import annotations
-
 import argparse
 import resource
 import time

@@ -14,8 +14,6 @@ The exit status is 1 if a peer does not report in the round without a fault, or 
 reported after three minutes in a round with a fault.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -24,8 +24,6 @@ texts:
 - medical: the test part of the medical abstracts of T. Schopf et al. (doi 10.1145/3582768.3582795).
 """
 
-from __future__ import annotations
-
 import argparse
 import warnings
 from collections.abc import Sequence

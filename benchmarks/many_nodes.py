@@ -24,8 +24,6 @@ both. The exit status is 1 if a claim fails:
 3. ``run_nodes`` delivers at least 0.7 times as many messages per CPU second as "SimPy".
 """
 
-from __future__ import annotations
-
 import argparse
 import importlib.util
 import itertools

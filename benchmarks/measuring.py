@@ -21,8 +21,6 @@ probability.
 - ``peer-costs``: the CPU time of rounds of real peers is within a factor of three of the estimate that a user gets.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import resource

@@ -17,8 +17,6 @@ the model shows, for several mechanisms, questions and numbers of people.
 All rounds have epsilon 1, the suggested clusters, and the rule and tolerated loss of a real round.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import tempfile

@@ -143,7 +143,7 @@ class Round:
         machine = setup.peer(self.cast.opened, fan_out=reply.fan_out)
         self.network.begin(machine, Address(keys.peer_id, setup.host, setup.port), store=self.stores[peer])
 
-    def play(self) -> "Round":
+    def play(self) -> Round:
         """Starts all peers within a second, and lets them stay online."""
         for peer in range(self.peers):
             self.network.at(virtual.joins_at(0, peer), self.start, peer)

@@ -29,9 +29,9 @@ from p2p_labeldp.learning.terms import Floats
 LEAST = 0.001
 MOST_CATEGORIES = 250  # of one column, for the trees; the rarer values share a code
 MODELS = {
-    "logistic, C=0.001": LogisticRegression(C=0.001),
-    "logistic, C=0.01": LogisticRegression(C=0.01),
-    "logistic, C=1": LogisticRegression(),
+    "logistic, alpha=1000": LogisticRegression(alpha=1000),
+    "logistic, alpha=100": LogisticRegression(alpha=100),
+    "logistic, alpha=1": LogisticRegression(),
     "boosted trees": HistGradientBoostingClassifier(
         categorical_features=list(range(len(ad_impressions.CATEGORIES))), random_state=0
     ),

@@ -9,8 +9,6 @@ Engine and floor alternate in one process, so that a busy computer slows both. T
 turns. The memory is the process's own maximum; "grown" is what the largest population added to it.
 """
 
-from __future__ import annotations
-
 import argparse
 import resource
 import time

@@ -7,8 +7,6 @@ Claim: that search takes at most a tenth of the time, also if every column has m
 Each time is the least of the repeats.
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 import time

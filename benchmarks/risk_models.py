@@ -40,8 +40,6 @@ column. Those that FOLDER lacks are left out. These are their sources, and our c
   customers.
 """
 
-from __future__ import annotations
-
 import argparse
 from dataclasses import replace
 from pathlib import Path
@@ -62,7 +60,6 @@ from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.experiment import suggested_clusters
-from p2p_labeldp.learning.erm import l2_penalty
 
 REAL = {"flchain": "died", "thyroid": "hypothyroid", "bank": "subscribed", "census": "high_income", "heart": "disease"}
 REAL |= {"nwtco": "relapse", "nafld": "died", "rotterdam": "died", "mgus": "died", "default": "default"}
@@ -131,7 +128,7 @@ def trial(table: UserTable, mechanism: str, seed: int) -> tuple[list[float], str
     plain = make_pipeline(StandardScaler(), LogisticRegression(max_iter=1000))
     plain.fit(split.train_features, split.train_labels)
     risks, flagged = done.model.predict_proba(rows)[:, 1], done.model.predict(rows) == 1
-    line = LogisticRegression(**l2_penalty(1e6)).fit(logit(risks.clip(1e-12, 1 - 1e-12))[:, None], cases)
+    line = LogisticRegression(alpha=1e-6).fit(logit(risks.clip(1e-12, 1 - 1e-12))[:, None], cases)
     figures = [roc_auc_score(cases, plain.decision_function(rows)), roc_auc_score(cases, risks)]
     figures += [risks.mean() / cases.mean(), line.coef_[0, 0], flagged[cases].mean(), flagged[~cases].mean()]
     return figures, done.result.verdict.usefulness.value

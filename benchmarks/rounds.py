@@ -21,8 +21,6 @@ Targets on idle cores: wall time is at most 1.2 times the CPU time over the core
 demo's CPU time. Three peers by hand need at most 2 s from joining to reporting.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

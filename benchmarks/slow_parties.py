@@ -17,8 +17,6 @@ needs Linux, but no Docker. The fault begins when the first shard has accepted a
 lost shard, 70 % must have reported when the learner ends, and that must be within three minutes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -10,8 +10,6 @@ floor is reading the file plus fitting, so compare the ratio: seconds depend on 
 - ``wide``: 2,000 rows and 2,000 columns
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import tempfile

@@ -10,8 +10,6 @@ FOLDER has real tables as NAME.csv.gz; ``risk_models.py --help`` names their sou
 the claim fails. It is judged by CPU time, because the elapsed time depends on other programs.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

@@ -16,7 +16,7 @@ compare two mechanisms. Choose the mechanism beforehand, because a second releas
 Two cases need a change to the program:
 
 - For randomized response, add `mechanism="uniform_rr"` to `release_labels`. Its many flips need a stronger penalty,
-  such as `C=0.001` for a million rows. The other lines stay the same, and the groups then only form the folds.
+  such as `alpha=1000` for a million rows. The other lines stay the same, and the groups then only form the folds.
 - With K classes, fit a curve for each class c. Use that class's column of `predict_proba`, and `released.y == c` as the
   labels. A label of another class is flipped to c with the probability g = f / (K - 1), so write `g + (1 - f - g)` in
   place of `f + (1 - 2 * f)`. Then divide each row's K probabilities by their sum.
@@ -61,7 +61,7 @@ def equal_groups(rows: pd.DataFrame) -> np.ndarray:
 def new_model() -> Pipeline:
     """Any classifier with `predict_proba` will do. Noisy labels need a strong penalty, which a small C gives here."""
     encoder = make_column_transformer((OneHotEncoder(handle_unknown="ignore"), ["campaign"]), remainder="passthrough")
-    return make_pipeline(encoder, LogisticRegression(C=0.01))
+    return make_pipeline(encoder, LogisticRegression(alpha=100))
 
 
 def train_in_folds(

@@ -38,8 +38,6 @@ The script writes audit_sandwich.csv and .svg (with --quick audit_sandwich_quick
 order. It takes about half an hour on one core, most of it for the arrays, and with --quick a few seconds.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator

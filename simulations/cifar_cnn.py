@@ -42,8 +42,6 @@ JAX (extra ``jax``). With --parts, an interrupted run continues with the curve t
 minutes of CPU time, 0.65 s per round, with the environment variables that ``mnist_cnn.py`` names.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

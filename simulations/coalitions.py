@@ -37,8 +37,6 @@ The script writes coalitions.csv and .svg (with --quick coalitions_quick.*) and 
 about two minutes on one core, with --quick a few seconds.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass

@@ -14,8 +14,6 @@ Claims:
 The figure shows both kinds of node under the faults that were found.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from functools import partial

@@ -49,8 +49,6 @@ The script writes excess_risk.csv and .svg (with --quick excess_risk_quick.*) an
 takes about two minutes on one core, with --quick ten.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator, Sequence

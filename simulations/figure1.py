@@ -55,8 +55,6 @@ The script writes figure1.csv and .svg and exits with 1 if a claim fails. Finish
 claim. --redraw draws the committed table again and checks the claims.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator, Mapping, Sequence

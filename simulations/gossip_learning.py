@@ -14,8 +14,6 @@ The accuracy is that of a node's own model on test images, averaged over the nod
    faults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import networkx as nx

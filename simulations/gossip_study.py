@@ -37,8 +37,6 @@ The script writes gossip_study.csv (one row per run) and .svg (with --quick goss
 claim fails. It takes about two minutes of CPU time on one core, with --quick about twenty seconds.
 """
 
-from __future__ import annotations
-
 import math
 import random
 import sys

@@ -46,8 +46,6 @@ The script writes hardness.csv and .svg (with --quick hardness_quick.*) and exit
 about a minute on one core, with --quick ten seconds.
 """
 
-from __future__ import annotations
-
 import math
 import random
 import sys

@@ -16,8 +16,6 @@ The script prints phi of a data set for each number of KMeans clusters. For digi
 cluster, 0.91 with 10 and 0.16 with 100, each within 0.02.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from typing import Any

@@ -67,8 +67,6 @@ The script writes labels_or_updates.csv and .svg (with --quick labels_or_updates
 fails. It takes about three minutes of CPU time on one core, with --quick 15 seconds.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator, Sequence

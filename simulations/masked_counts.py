@@ -15,8 +15,6 @@ Claims:
 2. On both image sets the accuracy is above that of resampling at every epsilon.
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections import defaultdict

@@ -37,8 +37,6 @@ The script writes mechanism_error.csv and .svg (with --quick mechanism_error_qui
 It takes about half a minute on one core, with --quick a few seconds.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator

@@ -49,8 +49,6 @@ the environment (glibc). These save a quarter of the time for a gradient, becaus
 the system and cleared again.
 """
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from pathlib import Path

@@ -34,8 +34,6 @@ The script writes privacy_vs_cluster_size.csv and .svg (with --quick privacy_vs_
 if a claim fails. It takes about two minutes on one core, with --quick 20 seconds.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Sequence

@@ -48,8 +48,6 @@ The script writes private_logistic.csv and .svg (with --quick private_logistic_q
 fails. It takes two and a half minutes of CPU time on one core, with --quick 20 seconds.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator, Sequence

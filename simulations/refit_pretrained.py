@@ -66,8 +66,6 @@ encoder from Hugging Face and needs about 25 minutes of CPU time for the embeddi
 rounds take about six minutes. With --parts, an interrupted run continues with the curve that it was computing.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator, Sequence

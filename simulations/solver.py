@@ -34,8 +34,6 @@ The script writes solver.csv and .svg (with --quick solver_quick.*) and exits wi
 seconds on one core, with --quick ten.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 import time
@@ -53,7 +51,6 @@ from p2p_labeldp import randomness
 from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.data.datasets import split
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise, soft_targets
-from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 
@@ -168,13 +165,13 @@ def by_lbfgs(problem: Problem, iterations: int) -> Reals:
 
 
 def by_saga(problem: Problem, iterations: int) -> Reals:
-    """Runs scikit-learn's SAGA. Its sum of losses plus |W|^2/(2 C) is n times our loss for C = 1/(l2 n)."""
+    """Runs scikit-learn's SAGA. Its sum of losses plus alpha |W|^2/2 is n times our loss for alpha = l2 n."""
     from sklearn.linear_model import LogisticRegression
 
     loss = problem.loss
-    penalty = l2_penalty(1 / (loss.l2 * len(loss.features)))
+    alpha = loss.l2 * len(loss.features)
     model = LogisticRegression(
-        **penalty, solver="saga", fit_intercept=False, tol=0.0, max_iter=iterations, random_state=SEED
+        alpha=alpha, solver="saga", fit_intercept=False, tol=0.0, max_iter=iterations, random_state=SEED
     )
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # the warning says that the run did not converge, which is measured here

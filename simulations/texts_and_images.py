@@ -20,8 +20,6 @@ The script writes texts_and_images.csv and .svg. It checks no claim, because the
 runs are saved in --work, so an interrupted run continues.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ The default and the allowed values of a key are those of its field, and the mean
 Where the key applies comes from ``config/scopes.py``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ Users may rely on a name that is added here, so a later change needs an upgrade 
 ``tests/compatibility/public.txt`` records the names with their arguments, so that a change cannot pass unnoticed.
 """
 
-from __future__ import annotations
-
 import inspect
 import pkgutil
 import re

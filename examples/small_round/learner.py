@@ -33,7 +33,6 @@ from sklearn.preprocessing import StandardScaler
 from p2p_labeldp.crypto import Keys
 from p2p_labeldp.data import kmeans_clusters
 from p2p_labeldp.errors import LabelDPError
-from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.protocol import manifest, messages, pool, report, roster_members
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.learner.agreement.pool_choice import best_pool
@@ -275,7 +274,7 @@ def train(examples: list[report.AcceptedReport]) -> Pipeline:
     """The round is over. Its reports are private, so any model will do. With few of them, a strong penalty helps."""
     labels = [example.label for example in examples]
     require(len(set(labels)) == 2, f"the {len(labels)} reports do not have both classes")
-    model = make_pipeline(StandardScaler(), LogisticRegression(**l2_penalty(0.01), class_weight="balanced"))
+    model = make_pipeline(StandardScaler(), LogisticRegression(alpha=100, class_weight="balanced"))
     return model.fit([example.features for example in examples], labels)
 
 

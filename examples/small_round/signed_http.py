@@ -12,7 +12,7 @@ import asyncio
 import secrets
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import aiohttp
 from aiohttp import web
@@ -29,8 +29,8 @@ HOST = "127.0.0.1"
 TIMEOUT_SECONDS = 10.0  # after which a request counts as lost
 RETRY_SECONDS = 0.5
 
-Kind = TypeVar("Kind", bound=Message)
-Handler = Callable[[Kind, bytes], Message]  # gets a request and the id of its sender, and returns the reply
+# It gets a request and the id of its sender, and returns the reply.
+type Handler[Kind: Message] = Callable[[Kind, bytes], Message]
 
 
 class Refused(LabelDPError):
@@ -96,7 +96,7 @@ class Party:
 
     # -- sending ---------------------------------------------------------------------------------------------------
 
-    async def ask(self, to: Address, request: Message, expected: type[Kind]) -> Kind:
+    async def ask[Kind: Message](self, to: Address, request: Message, expected: type[Kind]) -> Kind:
         """Repeats a request until its reply is final, and returns that. Raises ``Refused`` if it is of another kind."""
         name = type(request).__name__
         while self.now() < self.deadline:
@@ -111,7 +111,7 @@ class Party:
         """Sends a request once. A reply that is lost or forged counts as a refusal that allows a retry."""
         try:
             reply: Message = wire.decode(await self._post(to, wire.encode(request)))
-        except (aiohttp.ClientError, TimeoutError, LabelDPError):
+        except aiohttp.ClientError, TimeoutError, LabelDPError:
             return Refusal("no_reply", retry=True)
         return reply
 
@@ -128,7 +128,7 @@ class Party:
 
     # -- answering -------------------------------------------------------------------------------------------------
 
-    def answers(self, kind: type[Kind]) -> Callable[[Handler[Kind]], None]:
+    def answers[Kind: Message](self, kind: type[Kind]) -> Callable[[Handler[Kind]], None]:
         """Decorates the function that answers this kind of request from now on."""
 
         def register(handler: Handler[Kind]) -> None:

@@ -26,8 +26,6 @@ reports, and delta grows with u and N. The bound takes both at an upper quantile
 it to delta.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

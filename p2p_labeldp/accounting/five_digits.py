@@ -1,7 +1,5 @@
 """The grid on which flip probabilities are planned: all numbers of five significant digits, from 1e-12 upward."""
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 

@@ -9,8 +9,6 @@ enough for this pool. Then all pools and true labels are checked. If another poo
 continues with that pool.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 

@@ -25,8 +25,6 @@ N is rounded up to the next number that the tables have, and beyond the last one
 allowance for this error is put into their weights, and not only into the result. All later steps add positive numbers.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from functools import cached_property

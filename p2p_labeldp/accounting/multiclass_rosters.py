@@ -14,8 +14,6 @@ victim.
 Rosters without an agreed pool use the same search, with the bound of ``looser_class_bound``.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 from functools import lru_cache

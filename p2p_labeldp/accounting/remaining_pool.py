@@ -8,8 +8,6 @@ Against a malicious learner, more than half of all members must also sign a vote
 ``majority``. It makes a difference only from a tolerated loss of one half on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

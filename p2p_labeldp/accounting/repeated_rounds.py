@@ -14,8 +14,6 @@ masses that do not sum to one. Composing truncates, so that eps(delta) is infini
 composition is used there.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -15,8 +15,6 @@ one more member known: the marked member, or the one that a marked victim select
 is replaced by an upper quantile, and exceeding that counts as exposing the victim.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

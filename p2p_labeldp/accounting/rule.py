@@ -4,8 +4,6 @@ Every epsilon of resampling belongs to one rule, because the rule decides how fe
 among when members are missing. The same flip probability therefore gives different epsilons under different rules.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 from p2p_labeldp.errors import ConfigurationError

@@ -5,8 +5,6 @@ that names no rule is about a cluster in which all members answer. With a tolera
 the rule is that of a local run, ``curious``.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.defaults import LOSS_IF_ALL_STAY, LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError

@@ -3,8 +3,6 @@
 If all members answer, the calculation is that of ``coalition``. Under any other rule, it is that of ``planning``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from p2p_labeldp.accounting import cluster, coalition, planning

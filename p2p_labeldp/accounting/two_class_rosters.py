@@ -12,8 +12,6 @@ calculation of one cluster bounds all pools (``TwoClassRoster.bound``), and a pl
 epsilon 1, up to four times as many with an agreed pool, and a third more without one.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 from collections.abc import Iterable, Sequence

@@ -7,7 +7,7 @@ import reprlib
 import threading
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from numbers import Real
-from typing import TYPE_CHECKING, Any, TypeAlias, overload
+from typing import TYPE_CHECKING, Any, overload
 
 import msgspec
 import numpy as np
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     import pandas as pd
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
-Floats: TypeAlias = npt.NDArray[np.float64]
+type Floats = npt.NDArray[np.float64]
 USUAL_DELTA = 1e-5
 """Delta at which epsilon is shown if no release has clusters, whose size would give the default 1/s^2."""
 LARGEST_SHOWN = 10.0

@@ -1,6 +1,5 @@
 """Offers a key of the configuration for an unknown argument, if the function accepts it with its other arguments."""
 
-import inspect
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -14,6 +13,7 @@ from p2p_labeldp.config.hint_checks import RefusedInvocation
 from p2p_labeldp.config.origins import flat
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.meanings import HintOffer, SettingMeaning
+from p2p_labeldp.user_io.signatures import signature
 from p2p_labeldp.user_io.unknown_arguments import ConfigKeyHints
 
 _ROWS = sources.of_values({"data": {"name": ROWS_IN_PYTHON[0]}})
@@ -21,7 +21,7 @@ _ROWS = sources.of_values({"data": {"name": ROWS_IN_PYTHON[0]}})
 
 def keys_of(function: Callable[..., Any], arguments: Mapping[str, Any]) -> ConfigKeyHints:
     """Returns the keys that a call of a function with a configuration can take."""
-    parameters = inspect.signature(function).parameters
+    parameters = signature(function).parameters
     call = _call(f"{function.__name__}()", {name: value for name, value in arguments.items() if name in parameters})
 
     def offer(meaning: SettingMeaning, argument: str | None) -> HintOffer:

@@ -1,14 +1,12 @@
 """Checks arguments of the Python functions, and makes errors name them instead of options or configuration keys."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import reprlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from decimal import Decimal
 from numbers import Integral, Real
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from p2p_labeldp import config
 from p2p_labeldp.common_settings import EPSILON, LOSS, PEERS, SETTINGS
@@ -21,10 +19,8 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, reworded, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.signatures import signature
 from p2p_labeldp.user_io.unknown_arguments import ConfigKeyHints, KeysOfCall
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 ARGUMENTS = {
     # Some functions mean something else by `peers`, and `conditions` has the loss too, so these two keep their keys.
@@ -126,9 +122,9 @@ def check_audited_rounds(cluster_size: int, trials: int) -> None:
     check_integer(trials, "trials", least=2, most=MAX_TRIALS)
 
 
-def own_errors(function: Callable[P, T]) -> Callable[P, T]:
+def own_errors[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     """Decorator that applies ``plain_arguments``, checks numeric keywords, and makes errors name the arguments."""
-    parameters = inspect.signature(function).parameters
+    parameters = signature(function).parameters
     annotations = {name: _annotation_as_text(parameter) for name, parameter in parameters.items()}
     numbers = {name: text.split(" | ") for name, text in annotations.items() if text in _NUMBERS}
 
@@ -152,7 +148,7 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
     return plain_arguments(checked, _keys_of(function))
 
 
-def knows_keys(function: Callable[P, T]) -> Callable[P, T]:
+def knows_keys[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     """Like ``plain_arguments``, for a function with ``settings`` that does not need ``own_errors``."""
     return plain_arguments(function, _keys_of(function))
 

@@ -3,8 +3,6 @@
 Some sentences depend on the true labels, so they go through ``warnings`` only. No result stores them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from p2p_labeldp.data.user_tables import UserTable, second_header

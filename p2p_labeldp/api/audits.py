@@ -1,11 +1,9 @@
 """``audit``: checks an implementation by experiment, with arrays or with real peers, and estimates its epsilon."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, replace
-from typing import Any, ParamSpec
+from typing import Any
 
 import numpy as np
 
@@ -40,7 +38,6 @@ from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import Wording
 from p2p_labeldp.user_io.tabular import Tabular
 
-P = ParamSpec("P")
 _TRIALS = Default(100_000)
 _FLIP = 0.1
 _SEED = Default(0)
@@ -116,7 +113,7 @@ class AuditResult(Tabular):
         return layout.as_text(answers.audited(record, failed=self.failed, threshold=self.threshold), width=80)
 
 
-def _with_warnings(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
+def _with_warnings[**P](function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
     """Decorator that warns of ignored arguments, and of a verdict that means little. The command has its own words."""
 
     @functools.wraps(function)

@@ -10,7 +10,7 @@ import reprlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
@@ -44,7 +44,7 @@ class Frame(Protocol):
     def columns(self) -> Any: ...
 
 
-Source: TypeAlias = str | Path | None
+type Source = str | Path | None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

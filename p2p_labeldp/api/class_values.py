@@ -1,7 +1,5 @@
 """Relates the names of classes, which are strings, to the values that a program uses for them, such as 1 or True."""
 
-from __future__ import annotations
-
 import re
 import reprlib
 from collections import Counter

@@ -1,7 +1,5 @@
 """Checks the rows that ``LabelDPClassifier`` gets, with scikit-learn's errors and a remedy of our own."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

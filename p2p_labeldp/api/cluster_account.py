@@ -1,7 +1,5 @@
 """The function ``account`` and its result: the guarantees that a flip probability gives."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -6,7 +6,7 @@ A caller can say the same thing in several ways, for example as ``flip``, as ``f
 
 import reprlib
 from collections.abc import Mapping
-from typing import Any, TypeVar, get_args
+from typing import Any, get_args
 
 from p2p_labeldp.api.arguments import ARGUMENTS, check_numeric, dotted_settings, is_given
 from p2p_labeldp.common_settings import LOSS, SETTINGS
@@ -23,7 +23,6 @@ from p2p_labeldp.config.sources import WITHOUT_DATA
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 
-T = TypeVar("T")
 OWN_MODEL_RECIPE = "docs/guide/python.md#your-own-model"
 ENCODE_FIRST = f"encode texts and fill in missing values first, as {OWN_MODEL_RECIPE} shows"
 
@@ -35,7 +34,7 @@ _KEYS = {
 """The key that each argument sets."""
 
 
-def one_value(**spellings: T) -> T:
+def one_value[T](**spellings: T) -> T:
     """Returns the value of an argument with several names. If none was given, that is the default of the first."""
     given = [(name, value) for name, value in spellings.items() if is_given(value)]
     for name, value in given[1:]:

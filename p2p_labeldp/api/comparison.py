@@ -1,10 +1,8 @@
 """The function ``compare``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, ParamSpec, Protocol, cast, overload
+from typing import Any, Protocol, cast, overload
 
 import numpy.typing as npt
 
@@ -27,17 +25,15 @@ from p2p_labeldp.experiment import configured_data, default_count, own_table
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.own_code import own_mechanism
 
-P = ParamSpec("P")
 
-
-class _Compare(Protocol[P]):
+class _Compare[**P](Protocol):
     @overload
     def __call__(self, *args: Any, epsilons: Iterable[float], **kwargs: Any) -> Curves: ...  # type: ignore[overload-overlap]  # the first one wins
     @overload
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Comparison: ...
 
 
-def _typed_by_epsilons(function: Callable[P, Comparison | Curves]) -> _Compare[P]:
+def _typed_by_epsilons[**P](function: Callable[P, Comparison | Curves]) -> _Compare[P]:
     """Tells type checkers which result a call has, so that a caller needs no cast. It changes nothing at run time."""
     return cast("_Compare[P]", function)
 

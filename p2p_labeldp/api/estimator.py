@@ -1,7 +1,5 @@
 """A scikit-learn classifier that learns from privately released labels."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, Self
 
@@ -40,7 +38,6 @@ from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.learning import cluster_means, penalty
 from p2p_labeldp.learning.class_calibration import ClassCalibration
-from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.user_io.unknown_arguments import explains_arguments
 
@@ -197,7 +194,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     @explains_arguments
     def fit(
         self, X: Any, y: Any, *, groups: npt.ArrayLike | None = None, peers: Iterable[Hashable] | None = None
-    ) -> LabelDPClassifier:
+    ) -> Self:
         """Releases the labels and trains on them. If it raises an error, the model stays as it was.
 
         Args:
@@ -264,7 +261,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         accuracy: float = super().score(X, y, sample_weight)
         return accuracy
 
-    def __sklearn_clone__(self) -> LabelDPClassifier:
+    def __sklearn_clone__(self) -> Self:
         given_parameters.refuse_own_values(self)  # the copy would take them for given
         copy: LabelDPClassifier = super().__sklearn_clone__()
         copy._given_names |= self._given_names
@@ -361,7 +358,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         else:
             noise = penalty.noise_at(self.epsilon_, classes)
         c = penalty.inverse_strength(classes=classes, features=array.shape[1], noise=noise)
-        model = LogisticRegression(**l2_penalty(c), max_iter=1000)
+        model = LogisticRegression(alpha=1 / c, max_iter=1000)
         if resampled and classes > 2:
             return cluster_means.fit(model, array, labels, clusters)
         return make_pipeline(StandardScaler(), model).fit(array, labels)

@@ -46,7 +46,7 @@ def are_explained(groups: Ids, X: Any, labels: _Labels) -> bool:
     try:
         rows = np.asarray(X, dtype=np.float64).reshape(len(groups), -1)
         return any(_are_clusters(rows, groups, labels, rescale=rescale) for rescale in (True, False))
-    except (TypeError, ValueError, ConfigurationError):  # with groups, X may have strings and missing values
+    except TypeError, ValueError, ConfigurationError:  # with groups, X may have strings and missing values
         return False
 
 

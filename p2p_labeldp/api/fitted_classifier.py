@@ -10,8 +10,6 @@ get the other class. So their method ``as_classifier`` returns a model like that
 departs from the convention refuses the libraries that would misread it.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import PurePath
 from typing import Any, NoReturn, Self

@@ -8,18 +8,18 @@ can tell what such a value means, and a wrong guess changes the protection, so i
 import functools
 import inspect
 import traceback
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, cast
 
 from p2p_labeldp.errors import ConfigurationError, PrivacyError
-from p2p_labeldp.user_io.unknown_arguments import F
+from p2p_labeldp.user_io.signatures import signature
 
 _GUARDED = frozenset({"flip", "flip_probability", "cluster_size", "adversary"})
 """The parameters that override the usual protection as soon as they are not None."""
 _OUR_MODULE = "p2p_labeldp.api.estimator"
 
 
-def recorded(constructor: F) -> F:
+def recorded[F: Callable[..., Any]](constructor: F) -> F:
     """Decorator for the classifier's constructor, which cannot see for itself which keywords it got."""
 
     @functools.wraps(constructor)
@@ -67,4 +67,4 @@ def refuse_seed_of_ensemble(model: Any, params: Mapping[str, Any]) -> None:
 
 def _of_subclass(model: Any) -> set[str]:
     """Returns the parameters of a subclass's own constructor, whose defaults reach ours as if they were given."""
-    return set() if model.__init__.__module__ == _OUR_MODULE else set(inspect.signature(model.__init__).parameters)
+    return set() if model.__init__.__module__ == _OUR_MODULE else set(signature(model.__init__).parameters)

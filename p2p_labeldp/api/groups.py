@@ -4,8 +4,6 @@ The groups become a part of the table, so that they follow their rows when these
 only decide who exchanges labels with whom. They are not a feature of the model, and no result keeps their names.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -78,7 +76,7 @@ def as_clusters(
     assert split.train_groups is not None
     # A group whose rows are all held out gets no cluster.
     present, clusters, sizes = np.unique(split.train_groups, return_inverse=True, return_counts=True)
-    present_names = [names[group] for group in present]
+    present_names = [names[group] for group in present.tolist()]
     minimum_size = config.policy.minimum_size
     _refuse_small_groups(present_names, sizes, minimum_size)
 

@@ -3,8 +3,6 @@
 A release cannot be taken back. If the mistake showed only in the training, the corrected call would need a second one.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Reads a score for every class from any fitted classifier, which may have seen only some of the classes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

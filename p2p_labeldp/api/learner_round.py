@@ -4,8 +4,6 @@ It runs the code of the command ``learner``. Signals and output are left to the 
 what SIGTERM does to the command.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math
@@ -13,7 +11,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequenc
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 import numpy as np
 
@@ -50,7 +48,7 @@ from p2p_labeldp.user_io.remedies import for_python
 
 _log = logging.getLogger(__name__)
 
-Lead: TypeAlias = Coroutine[Any, Any, Any]
+type Lead = Coroutine[Any, Any, Any]
 """Runs a round to its end, and returns what ``OpenRound.result`` does."""
 _DATA = sources.of_values({"data": {"name": "public features"}})
 _LOOPBACK_LINGER_SECONDS = 1.0  # a caller waits meanwhile, and within one computer no receipt is lost in silence

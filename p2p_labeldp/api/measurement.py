@@ -1,7 +1,5 @@
 """The function ``measure``."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ calibration would magnify this, so that a rare class could seem several times as
 score of the copy that was trained without it. This uses only public features and released labels.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -5,8 +5,6 @@ become the cells that a file would have, so that the model's ``TableReading`` tr
 does. A frame is read by the names of its columns, and an array by their order.
 """
 
-from __future__ import annotations
-
 import math
 import reprlib
 from collections.abc import Collection, Iterator, Sequence
@@ -56,7 +54,7 @@ def converted(X: Any, reading: TableReading, *, decimal: str | None = None, othe
         array = _used_columns(array_of(X), reading)
         if _needs_no_conversion(array, reading):
             return _unchanged(array.astype(np.float64))
-        columns = list(map(_with_truth_values, array.T.tolist(), reading.columns))
+        columns = list(map(_with_truth_values, array.T.tolist(), reading.columns, strict=True))
         names, index = [column.name for column in reading.columns], index or range(len(array))
     rows = _rows_of(names, columns, index)
     with renaming_field({FIELD: "X"}):
@@ -107,7 +105,7 @@ def finite_numbers(values: Any) -> npt.NDArray[np.float64] | None:
     """Returns the values as an array of floats; None if any is a text, missing or infinite."""
     try:
         numbers = np.asarray(values, dtype=np.float64)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     return numbers if (np.abs(numbers) < MAX_NUMBER).all() else None
 

@@ -1,7 +1,5 @@
 """What ``take_part`` and ``open_round`` share: reading their arguments, and running a party during a block."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging
@@ -9,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Itera
 from contextlib import asynccontextmanager, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.common_settings import LOSS, QUORUM, SETTINGS
@@ -24,7 +22,6 @@ from p2p_labeldp.user_io import durable_files
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.wording import as_typed
 
-_T = TypeVar("_T")
 ARGUMENTS = {
     "X": "features",
     "contact": "contacts",
@@ -39,9 +36,9 @@ logging.getLogger("p2p_labeldp.runtime.sockets").addHandler(logging.NullHandler(
 
 
 @asynccontextmanager
-async def running(
-    work: Coroutine[Any, Any, _T], stopped: asyncio.Event, *, resumable: bool
-) -> AsyncIterator[asyncio.Task[_T]]:
+async def running[T](
+    work: Coroutine[Any, Any, T], stopped: asyncio.Event, *, resumable: bool
+) -> AsyncIterator[asyncio.Task[T]]:
     """Runs a party during the block. Then it stops the party and waits for it, also if the block was cancelled.
 
     If ``resumable``, an exception or a cancellation only interrupts the party, so its round stays in its state file.

@@ -1,7 +1,5 @@
 """How a round has ended for a peer of ``take_part``, from the events that the peer has published."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The start of a deployed peer, which the command ``peer`` and ``take_part`` share. It prints nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """``plan``, which needs only the accountant. It has a module of its own, so that importing it loads nothing else."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from typing import Any
 

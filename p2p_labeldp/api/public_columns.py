@@ -3,8 +3,6 @@
 With ``groups``, the release itself does not read ``X``. It can then have texts and gaps, be sparse, or hold images.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -94,7 +92,7 @@ def read(X: Any, names: Sequence[str], labels: Ids) -> PublicColumns:
         return _of_columns((X[key] for key in keys), names, labels)
     try:
         features = np.asarray(X, dtype=np.float64).reshape(len(labels), len(names))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return _of_columns(_as_array(X).reshape(len(labels), len(names)).T, names, labels)
     if not np.isfinite(features).all():
         return _of_columns(features.T, names, labels)
@@ -123,7 +121,7 @@ def _of_columns(columns: Iterable[Any], names: Sequence[str], labels: Ids) -> Pu
     for place, (name, column) in enumerate(zip(names, columns, strict=True)):
         try:
             features[:, place] = _finite(np.asarray(column, dtype=np.float64))
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             cells = Cells.of(map(str, column))
             features[:, place] = _ranks(cells.texts)[cells.codes]
             texts[name] = cells.texts

@@ -4,8 +4,6 @@ The questions about columns are those of a run on a table. ``release_labels`` al
 the ``groups``, and a program can have copied rows. The checks read the true labels, so no result stores what they find.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace

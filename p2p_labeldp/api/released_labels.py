@@ -4,14 +4,12 @@ Every row is a peer. The rows of a cluster exchange flipped labels on the popula
 round in which all of them answer.
 """
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -55,8 +53,8 @@ from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.unknown_arguments import explains_fields
 
-Ids: TypeAlias = npt.NDArray[np.int64]
-Floats: TypeAlias = npt.NDArray[np.float64]
+type Ids = npt.NDArray[np.int64]
+type Floats = npt.NDArray[np.float64]
 MINIMUM_SIZE = Default(USUAL_MINIMUM_SIZE)
 EPSILON = DefaultShare(1.0)
 MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)

@@ -4,8 +4,6 @@
 module only sorts the classes, and gives them the type of the caller's labels.
 """
 
-from __future__ import annotations
-
 import reprlib
 from functools import cached_property
 from pathlib import Path

@@ -1,13 +1,12 @@
 """Converts the ``seed`` and ``random_state`` arguments of the Python functions to integers."""
 
 from numbers import Integral
-from typing import TypeAlias
 
 import numpy as np
 
 from p2p_labeldp.errors import ConfigurationError
 
-Seed: TypeAlias = int | np.random.Generator | np.random.RandomState | None
+type Seed = int | np.random.Generator | np.random.RandomState | None
 """A number, or a generator that one is drawn from. None: random values of the operating system."""
 
 

@@ -1,12 +1,10 @@
 """``simulate``: one round on a user's arrays or on a data set, and a model that is trained on its reports."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Literal, TypeAlias, cast
+from typing import Any, Literal, cast
 
 import msgspec
 import numpy as np
@@ -40,8 +38,8 @@ from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import mechanism_guarantees
 from p2p_labeldp.user_io.remedies import for_python
 
-Engine: TypeAlias = Literal["population", "virtual", "processes"]
-Predictions: TypeAlias = Literal["text", "as given"]
+type Engine = Literal["population", "virtual", "processes"]
+type Predictions = Literal["text", "as given"]
 _POPULATION = cast("Engine", DefaultText("population"))
 _CLUSTER_KEYS = (CLUSTERS.key, CLUSTER_SIZE.key, MINIMUM_SIZE)
 

@@ -1,7 +1,5 @@
 """The function ``sweep``, and the steps that it shares with the command."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path

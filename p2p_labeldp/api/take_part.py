@@ -4,8 +4,6 @@ It runs the code of the command ``peer``. Signals and output are left to the cal
 does to the command, or with ``resumable=False`` what SIGUSR1 does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence

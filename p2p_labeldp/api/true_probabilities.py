@@ -1,7 +1,5 @@
 """Finds the calibration that gives ``LabelDPClassifier`` the probabilities of the true class, where there is one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 
@@ -53,7 +51,7 @@ def calibration_of(
         with hiding():  # the training on all rows has given the classifier's warnings
             scores = inner_scores.scores(model, X, released.classes)
             held_out = _held_out_scores(train, X, held_out_calibration.folds_of(labels), released.classes)
-        if not np.isfinite([scores, held_out]).all():
+        if not (np.isfinite(scores).all() and np.isfinite(held_out).all()):
             raise ValueError("a score is missing or infinite")
     except Exception as exc:  # whatever the user's classifier raises
         problem = f"probabilities need copies of the estimator for parts of the rows, but: {exc}; {_NOISY_ONES}"

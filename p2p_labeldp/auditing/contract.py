@@ -18,8 +18,6 @@ A mechanism that meets all requirements is reported as broken with probability a
 channel_observed, claim and conformance depend on chance.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from dataclasses import dataclass

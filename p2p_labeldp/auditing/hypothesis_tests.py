@@ -4,8 +4,6 @@ A test adds p-values under its name to ``Findings`` if the rounds contain what i
 conformance.py lists the names and their meaning.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache

@@ -5,8 +5,6 @@ label of its own member. In other mechanisms, it can depend on all labels of the
 and knows which member each one belongs to.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import dataclass

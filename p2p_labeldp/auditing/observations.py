@@ -5,8 +5,6 @@ members and reports, and so the flipped labels of all members that were selected
 which nothing is known is None.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 from typing import Any, Protocol
 

@@ -6,8 +6,6 @@ with P(p <= u) <= u under the null hypothesis, for every u in [0, 1]. This costs
 correct exponential rate.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

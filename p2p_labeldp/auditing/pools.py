@@ -12,8 +12,6 @@ tails of one count, therefore work on the score too.
 The pool always consists of the first m members. Nothing here comes from the accountant.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ A shared seed cannot be seen in a single peer: each of its choices has the right
 the same choices in every round. So these tests compare peers with peers and rounds with rounds.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 

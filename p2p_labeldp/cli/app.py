@@ -41,7 +41,7 @@ INTERRUPTED = 130
 NUMBERS = {"float_parsing": "a number", "int_parsing": "a whole number"}
 """Description of the expected value, for each type of pydantic's parsing errors."""
 
-# Base class of typer's usage errors: click's class, or the private copy of it that newer releases of typer contain.
+# Base class of typer's usage errors, which belongs to its private copy of Click.
 _UsageError: type[Exception] = typer.BadParameter.__mro__[1]
 
 HELP = (
@@ -250,7 +250,7 @@ def _run(arguments: Sequence[str] | None) -> int:
         return _print_error(_not_installed(exc.name), BAD_INPUT)
     except _UsageError as exc:
         return _print_error(_usage(exc), BAD_INPUT)
-    except (KeyboardInterrupt, typer.Abort):
+    except KeyboardInterrupt, typer.Abort:
         return _print_error("interrupted", INTERRUPTED)
     except (LabelDPError, OSError) as exc:  # OSError: for example a full disk
         return _print_error(str(exc), FAILED)
@@ -328,7 +328,7 @@ def _given(context: Any) -> dict[str, Any]:
 def _message(error: Any) -> str:
     """Returns the text of a usage error. If a number could not be parsed, adds the input, which typer omits."""
     message: str = error.format_message()
-    errors = getattr(error.__cause__, "errors", None)  # newer releases of typer read numbers with pydantic
+    errors = getattr(error.__cause__, "errors", None)  # typer reads numbers with pydantic
     cause = errors()[0] if callable(errors) else {}
     needed = NUMBERS.get(cause.get("type", ""))
     if needed is None:

@@ -1,7 +1,5 @@
 """``compare``: accuracy and trust assumptions of several mechanisms. ``usage/compare.py`` has its options."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import ExitStack
 from functools import partial

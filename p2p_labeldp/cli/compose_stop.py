@@ -22,7 +22,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from types import FrameType
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import typer
 
@@ -66,8 +66,6 @@ No round starts if you name a service, because Compose could then
 miss a Ctrl-C. Run 'up' without a service's name:
   {up}
 """
-
-T = TypeVar("T")
 
 
 @contextmanager
@@ -113,7 +111,7 @@ def while_open(store: Store | None, out: str | None) -> Iterator[None]:
         yield
 
 
-async def with_reminder(work: Awaitable[T], store: Store | None, out: str | None) -> T | None:
+async def with_reminder[T](work: Awaitable[T], store: Store | None, out: str | None) -> T | None:
     """Awaits ``work``. As soon as the labels count as spent in Compose, it says so, and needs the guards no longer."""
     import asyncio
 

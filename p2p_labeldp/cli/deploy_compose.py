@@ -1,7 +1,5 @@
 """``deploy compose``: writes a round for Docker Compose on one machine. ``usage/deploy.py`` has its options."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The steps that ``deploy compose`` and ``deploy k8s`` share. ``usage/deploy.py`` has their options."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """``enrol``: signs an enrolment, which permits one peer to join rounds with restricted admission."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -97,7 +97,7 @@ def end_if_over(
         try:
             saved = json.loads(Path(out, "config.json").read_bytes())
             asked, reading, differing = kind.asked_for(source, planned, manifest, setup.keys)
-        except (OSError, ValueError, ProtocolError):  # it is not this learner's result, so ``--out`` will be refused
+        except OSError, ValueError, ProtocolError:  # it is not this learner's result, so ``--out`` will be refused
             return
     if _label_in(out) not in (None, reading.label):
         differing.append("--label")
@@ -145,7 +145,7 @@ def _manifest_in(out: str, kind: FinishedKind) -> bytes | None:
     try:
         text = msgspec.json.decode((Path(out) / evidence_checks.NAME).read_bytes(), type=_Evidence).manifest
         return kind.decode_manifest(text)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

@@ -1,7 +1,5 @@
 """The layout of a command's help: one example first, and the options under headings."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, ClassVar

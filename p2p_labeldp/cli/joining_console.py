@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.options.exit_status import END
 from p2p_labeldp.cli.typed_lines import TypedLines
@@ -18,7 +18,6 @@ from p2p_labeldp.experiment.real_round.organiser import OrganiserControl, descri
 if TYPE_CHECKING:
     from p2p_labeldp.reports.dashboard.server import Dashboard
 
-_T = TypeVar("_T")
 
 START = "start"  # a bare Enter is pressed too easily for a step that cannot be undone
 _SECONDS_BETWEEN_READS = 0.5
@@ -62,7 +61,7 @@ class JoiningConsole:
             return False
         return not self._organiser.is_joining_over
 
-    async def beside(self, work: Callable[[asyncio.Event], Awaitable[_T]], stopped: asyncio.Event) -> _T:
+    async def beside[T](self, work: Callable[[asyncio.Event], Awaitable[T]], stopped: asyncio.Event) -> T:
         """Returns the result of ``work(stopped)``, and attends to the organiser meanwhile."""
         attending = asyncio.create_task(self._attend(stopped))
         try:

@@ -1,7 +1,5 @@
 """``keygen``: creates the secret from which the keys and the id of a peer or learner derive."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

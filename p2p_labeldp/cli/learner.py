@@ -13,7 +13,7 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 import typer
 
@@ -55,14 +55,13 @@ if TYPE_CHECKING:
     from p2p_labeldp.reports.dashboard import Dashboard
 
 _LabelPlan = Config | PublicRound  # a configuration, or a table of public features with its clusters
-_Plan = TypeVar("_Plan", bound=round_source.Plan)  # that, or the plan of another kind of round
 
 
 @dataclass(frozen=True, slots=True)
-class OpenLearner(Generic[_Plan]):
+class OpenLearner[Plan: round_source.Plan]:
     """A learner whose state is open."""
 
-    plan: _Plan
+    plan: Plan
     setup: LearnerSetup  # its keys, its address and its state file
     files: LearnerFiles
     directory: RunDirectory  # that of the result, which is locked against other processes
@@ -139,9 +138,9 @@ def _signed_round(options: LearnerOptions, files: LearnerFiles, finished: Finish
 
 
 @contextmanager
-def open_state(
-    options: LearnerOptions, files: LearnerFiles, plan: _Plan, finished: FinishedKind, until_exit: ExitStack
-) -> Iterator[OpenLearner[_Plan]]:
+def open_state[Plan: round_source.Plan](
+    options: LearnerOptions, files: LearnerFiles, plan: Plan, finished: FinishedKind, until_exit: ExitStack
+) -> Iterator[OpenLearner[Plan]]:
     """Step 1: opens the state file, the directory of the result and the dashboard, and catches signals in its block.
 
     If the directory already has this learner's result, the command only tells returning peers so, and ends here.

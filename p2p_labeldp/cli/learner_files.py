@@ -134,7 +134,7 @@ def _refuse_awaited_port(learners: Path, options: LearnerOptions) -> None:
     for noted in sorted(learners.glob(f"*/{_COMMAND}")) if port else ():
         try:
             command = _OpeningCommand(**json.loads(noted.read_bytes()))
-        except (OSError, ValueError, TypeError):
+        except OSError, ValueError, TypeError:
             continue
         if command.port == port and _has_peers(noted.with_name(f"{_latest_number(noted.parent)}.key")):
             options.serving.say_always(f"the interrupted round was opened in {command.directory} with this command:")

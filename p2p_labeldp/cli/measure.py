@@ -1,7 +1,5 @@
 """``measure``: privacy and accuracy against cluster size. ``usage/measure.py`` has its options."""
 
-from __future__ import annotations
-
 import json
 import math
 import sys

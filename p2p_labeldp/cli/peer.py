@@ -3,8 +3,6 @@
 ``usage/peer.py`` has its options. Without an example, the command is ``dialogue/conversation.py`` instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

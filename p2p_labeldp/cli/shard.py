@@ -7,8 +7,6 @@ come back later. Its label is *spent* once it counts as released. A service star
 have finished. Both callers decide by the exit status.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from functools import partial

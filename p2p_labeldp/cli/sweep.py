@@ -67,7 +67,7 @@ def _run(options: SweepOptions, plan: SweepPlan, out: Path | None) -> SavedSweep
 
         try:
             return run_and_save(plan, out, jobs=options.jobs, dask=options.dask, command=command, on_run=on_run)
-        except (KeyboardInterrupt, TransportError, OSError):
+        except KeyboardInterrupt, TransportError, OSError:
             if out is not None:
                 layout.say(_CONTINUES)
             raise

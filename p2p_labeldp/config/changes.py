@@ -1,7 +1,5 @@
 """A ``ConfigChange`` is one setting that the user has typed: an option, an argument, or an override by its key."""
 
-from __future__ import annotations
-
 import json
 import reprlib
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The section ``clusters``, and the rules for giving their size together with their count or their minimum."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated, Any
 

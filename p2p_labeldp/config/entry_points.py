@@ -51,7 +51,7 @@ class EntryPoint(NamedTuple):
     engines: tuple[str, ...] = ("population",)
     engine: str | None = None
 
-    def on(self, engine: object) -> "EntryPoint":
+    def on(self, engine: object) -> EntryPoint:
         """Returns the entry point with the user's engine. A wrong name is refused elsewhere."""
         return self._replace(engine=str(engine) if engine in ENGINES else None)
 

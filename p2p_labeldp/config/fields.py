@@ -1,7 +1,5 @@
 """Allowed values of a configuration field. Each rule can describe the values and check one."""
 
-from __future__ import annotations
-
 import functools
 import reprlib
 import typing

@@ -5,7 +5,7 @@ import math
 import reprlib
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import hidden_columns, hints, protection, resolver, unused_keys
@@ -18,7 +18,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.user_io.remedies import with_options
 
-Point: TypeAlias = tuple[Any, ...]
+Point = tuple[Any, ...]
 
 TRIALS = 5
 MAX_RUNS = 100_000
@@ -76,7 +76,7 @@ class Grid(NamedTuple):
     seeds: range
 
     @classmethod
-    def of(cls, first: Resolved, varied: dict[str, list[Any]], *, seed: int, trials: int) -> "Grid":
+    def of(cls, first: Resolved, varied: dict[str, list[Any]], *, seed: int, trials: int) -> Grid:
         """Returns the grid, unless it has too many runs."""
         runs = check_integer(trials, "trials", least=1) * math.prod(map(len, varied.values()))
         if runs > MAX_RUNS:

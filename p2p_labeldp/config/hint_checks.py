@@ -57,7 +57,7 @@ class RefusedInvocation:
     entry: EntryPoint
     merge: Callable[..., Resolved]
 
-    def without(self, key: str) -> "RefusedInvocation":
+    def without(self, key: str) -> RefusedInvocation:
         """Returns the call as if the user had not given a key."""
         values = nested({other: value for other, value in flat(self.source.values) if other != key})
         changes = [change for change in self.changes if change.key != key]

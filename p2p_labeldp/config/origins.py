@@ -3,7 +3,7 @@
 import operator
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -11,8 +11,6 @@ from p2p_labeldp.config import tolerated_loss
 from p2p_labeldp.config.data import Data
 from p2p_labeldp.config.fields import dotted, walk
 from p2p_labeldp.config.sections import Config
-
-S = TypeVar("S", bound=msgspec.Struct)
 
 KEYS = tuple(key for key, entry in walk(Config) if entry.section is None)
 """Dotted names of all keys."""
@@ -53,7 +51,7 @@ def changed(config: Config) -> dict[str, Any]:
     return {key: value for key, value in values.items() if value is not None}
 
 
-def with_value(section: S, key: str, value: Any) -> S:
+def with_value[S: msgspec.Struct](section: S, key: str, value: Any) -> S:
     """Returns a configuration with another value for a dotted key."""
     name, _, rest = key.partition(".")
     inner = with_value(getattr(section, name), rest, value) if rest else value

@@ -1,7 +1,5 @@
 """What ``resolver`` returns: a configuration, with the origin of every value."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, NamedTuple

@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from p2p_labeldp.data.column_roles import ColumnRoles
     from p2p_labeldp.data.user_tables import TableReading
 
-T = TypeVar("T")
 
 FILE = "config.json"
 ORIGINS = "origins.json"
@@ -236,7 +235,7 @@ def _hash(tree: Mapping[str, Any]) -> str:
     return hashlib.sha256(msgspec.json.encode(tree, order="sorted")).hexdigest()
 
 
-def _decoded(file: Path, kind: type[T]) -> T | None:
+def _decoded[T](file: Path, kind: type[T]) -> T | None:
     with suppress(OSError, ValueError, RecursionError, msgspec.DecodeError):
         if file.is_file() and file.stat().st_size <= _MAX_BYTES:
             return msgspec.json.decode(file.read_bytes(), type=kind)
@@ -255,7 +254,7 @@ def _without_defaults(
     """Removes the keys that a reader of the rest would fill in with the same values, unless they were ``given``."""
     try:
         config = msgspec.convert(tree, Config)
-    except (msgspec.ValidationError, ConfigurationError):
+    except msgspec.ValidationError, ConfigurationError:
         return tree  # the usual checks then name the key
     usual = Config(data=Data(name="any"), clusters=Clusters(size=config.clusters.size))
     defaults = msgspec.json.decode(msgspec.json.encode(usual))

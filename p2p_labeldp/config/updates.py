@@ -1,13 +1,11 @@
 """Configuration section for private model updates."""
 
-from __future__ import annotations
-
 import typing
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 from p2p_labeldp.config.fields import OneOf, Real, Section, Text, Truth, Whole
 
-MagnitudeKind: TypeAlias = Literal["absolute", "relative"]
+MagnitudeKind = Literal["absolute", "relative"]
 
 
 class Updates(Section, frozen=True, kw_only=True):

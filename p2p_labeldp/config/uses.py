@@ -6,10 +6,10 @@ A Python function counts as the command that does the same. So ``simulate`` is `
 
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
-Pipeline: TypeAlias = Literal["labels", "updates"]
-Source: TypeAlias = Literal["data", "features", "plan"]
+Pipeline = Literal["labels", "updates"]
+type Source = Literal["data", "features", "plan"]
 
 ENGINES = ("population", "virtual", "processes")
 _PIPELINES = {"labels": "rounds of labels", "updates": "private updates"}
@@ -33,7 +33,7 @@ class Use:
     source: Source = field(default="data", compare=False)
 
 
-Uses: TypeAlias = frozenset[Use]
+type Uses = frozenset[Use]
 
 ALL = (
     *(Use("run", "labels", engine) for engine in ENGINES),

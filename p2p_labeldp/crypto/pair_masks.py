@@ -7,8 +7,6 @@ A pair's secret is that of X25519 (RFC 7748). Masks, keys and tags are SHAKE-256
 an ``info`` that says what they are for. A mask is a vector of uniform 32-bit numbers. Vectors add modulo 2^32.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 import numpy as np

@@ -6,8 +6,6 @@ Secrecy is perfect in a field of any size, and in a small field all shares can b
 matrices.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from functools import lru_cache
@@ -73,7 +71,7 @@ def _uniform_below_prime(randomness: bytes, count: int) -> Numbers:
     because only 1 in 4,369 is too large and is rejected."""
     stream = hashlib.shake_256(b"p2p-labeldp shares" + randomness).digest(4 * count + 64)
     words = np.frombuffer(stream, dtype="<u2")
-    return words[words < PRIME][:count].astype(np.int64)
+    return np.array(words[words < PRIME][:count], dtype=np.int64)
 
 
 @lru_cache(maxsize=4)

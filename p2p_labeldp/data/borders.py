@@ -6,8 +6,6 @@ other centre away from them. The density of the points at each border therefore 
 changes if the centres move a little. ``Borders`` has these derivatives, and makes a step of the Gauss-Newton method.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

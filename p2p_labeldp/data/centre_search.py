@@ -10,8 +10,6 @@
    each of its rows goes to the nearest of the remaining centres.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 

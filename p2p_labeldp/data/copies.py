@@ -15,8 +15,6 @@ The copies are appended to the centres. So a peer that does not know this rule s
 clustering without its copies is the one that was fitted.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Sequence

@@ -1,14 +1,13 @@
 """Cuts points into compact parts of equal weight, by halving them along their principal direction again and again."""
 
 from collections.abc import Iterator
-from typing import TypeAlias
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.clustering import Floats, Ids
 
-Points: TypeAlias = npt.NDArray[np.float32]
+type Points = npt.NDArray[np.float32]
 """Standardised rows or centres, one in each row. Single precision is enough to search with, and twice as fast."""
 
 _SAMPLE_SIZE = 300  # of the points that give a direction; it need not be exact

@@ -4,8 +4,6 @@ Distances decide the clusters, so without a scale the feature with the largest u
 depend only on the rows, and not on any search. So they also tell whether signed clusters belong to a given table.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 
@@ -56,8 +54,9 @@ def differing_features(
     mean: npt.ArrayLike, scale: npt.ArrayLike, other_mean: npt.ArrayLike, other_scale: npt.ArrayLike
 ) -> npt.NDArray[np.bool_]:
     """Returns a mask of the features whose mean or scale differs by more than another order of summing explains."""
+    mean, scale = np.asarray(mean), np.asarray(scale)
     # A tolerance relative to the mean alone would fail for standardised data, whose mean is only a rounding error.
     tolerance = 1e-9 * np.abs(scale) + 1e-12 * np.abs(mean)
-    difference = np.maximum(np.abs(np.subtract(mean, other_mean)), np.abs(np.subtract(scale, other_scale)))
+    difference = np.maximum(np.abs(mean - np.asarray(other_mean)), np.abs(scale - np.asarray(other_scale)))
     is_different: npt.NDArray[np.bool_] = difference > tolerance
     return is_different

@@ -10,8 +10,6 @@ neighbour. For example, with the age as the only feature:
 ``Clustered``: that rule as ``clustering``, and the cluster ids of the rows that it was fitted to as ``clusters``.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

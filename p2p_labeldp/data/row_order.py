@@ -23,8 +23,6 @@ at one position. With K classes it can change K - 1 positions. No rule that igno
 changes only one.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import logging

@@ -13,8 +13,6 @@ The centres are not random, and depend on the order of the rows only by rounding
 differently and then end with other centres, so whoever needs the same clusters must be given the centres.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 

@@ -5,8 +5,6 @@ overlap, the second finds the limit of the first, and would leave BLAS with one 
 end restores what the first one found. A lock around the blocks would be simpler, but fits in threads would take turns.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager

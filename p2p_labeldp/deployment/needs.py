@@ -91,5 +91,5 @@ def neighbour_limit() -> int:
     """Returns ``gc_thresh3`` of this computer, or its default if it cannot be read."""
     try:
         return int(_NEIGHBOUR_SETTING.read_text(encoding="ascii"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return USUAL_NEIGHBOURS

@@ -4,8 +4,6 @@ The person who plans a deployment has every peer's key. So such a deployment sui
 examples. Peers with different owners run ``peer``, each with its own key.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import math
 import random

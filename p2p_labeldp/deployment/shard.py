@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import msgspec
 
@@ -11,7 +11,7 @@ from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS, fields_of
 
-HostsBySize: TypeAlias = Callable[[int, int | None], Sequence[str]]
+type HostsBySize = Callable[[int, int | None], Sequence[str]]
 """Returns the host names of the shards. It gets the most bytes that one peer can take in a shard's file, and the number
 of shards with which the round outlasts the loss of one, or None if their number makes no difference."""
 
@@ -99,7 +99,7 @@ def read(file: str) -> Shard:
         data = Path(file).read_bytes()
     try:
         shard = msgspec.json.decode(data, type=Shard)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ConfigurationError(f"{file!r} is not a shard; `p2p-labeldp deploy` writes them", field="FILE") from None
     if not shard.peers:
         raise ConfigurationError(f"{file!r} lists no peers; at least 1 is needed", field="FILE")

@@ -9,8 +9,6 @@ Peers have the indices 0 .. n - 1. Peer i uses the same 64-bit random numbers, o
 (``randomness.bulk_label_words``): word 0 decides its flip, and word 1 selects a member of its cluster, sorted by index.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, partial

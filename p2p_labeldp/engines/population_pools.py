@@ -6,8 +6,6 @@ outcome of the round follows from who has left and from whom each peer has selec
 does for real peers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
@@ -105,8 +103,8 @@ def agree(
     stays = accepts_roster & ~left
 
     remaining = np.bincount(clusters[stays], minlength=len(rosters)).tolist()
-    best_pools = list(map(_size_of_best_pool, rosters, remaining))
-    by_selection = np.array(list(map(_abstentions_in, rosters, best_pools)), dtype=np.uint8)
+    best_pools = list(map(_size_of_best_pool, rosters, remaining, strict=True))
+    by_selection = np.array(list(map(_abstentions_in, rosters, best_pools, strict=True)), dtype=np.uint8)
     abstentions = by_selection[clusters, left[played.mates].view(np.uint8)]
     abstentions[left] = _NO_ABSTENTION
     abstentions[~accepts_roster] = _TOO_SMALL

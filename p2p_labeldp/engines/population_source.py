@@ -1,7 +1,5 @@
 """Runs rounds of the population engine for an audit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -4,8 +4,6 @@ A task is a function of this package with one picklable argument. Its result mus
 can repeat the tasks of a worker that has died.
 """
 
-from __future__ import annotations
-
 import inspect
 import logging
 import os
@@ -15,14 +13,11 @@ import sys
 from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import BrokenExecutor, CancelledError
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ConfigurationError, TransportError
 from p2p_labeldp.runtime.processes import parent_death
-
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 
 CONNECT_SECONDS = 10.0
 _QUEUED_TASKS = 32  # that wait for a worker of Dask; each has a copy of the data, so the others are sent later
@@ -38,9 +33,9 @@ class WorkerDied(TransportError):
     """A local worker process has ended during a task."""
 
 
-def results(
+def results[Item, Result](
     work: Callable[[Item], Result], items: Sequence[Item], *, jobs: int = 1, dask: str | None = None, ordered: bool
-) -> Generator[Result, None, None]:
+) -> Generator[Result]:
     """Yields ``work(item)`` for each item. Closing the generator cancels the remaining tasks.
 
     Args:
@@ -64,9 +59,9 @@ def results(
         yield from _on_local_workers(work, items, jobs, ordered)
 
 
-def _on_local_workers(
+def _on_local_workers[Item, Result](
     work: Callable[[Item], Result], items: Sequence[Item], jobs: int, ordered: bool
-) -> Generator[Result, None, None]:
+) -> Generator[Result]:
     import joblib
 
     # One thread a process: numbers that do not depend on the machine, and no more threads than asked for.
@@ -93,9 +88,9 @@ def import_dask(address: str) -> Any:
     return distributed
 
 
-def _on_dask(
+def _on_dask[Item, Result](
     work: Callable[[Item], Result], items: Sequence[Item], address: str, ordered: bool
-) -> Generator[Result, None, None]:
+) -> Generator[Result]:
     distributed = import_dask(address)
     import cloudpickle as pickle  # it also sends a class that was defined in a notebook
 
@@ -164,7 +159,7 @@ def _on_worker(version: str, python: str, work: bytes, item: bytes) -> tuple[str
 
     try:
         found = importlib.import_module("p2p_labeldp").__version__  # the worker's own copy, of any version
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         found = ""
     running = f"{sys.version_info.major}.{sys.version_info.minor}"
     if (found, running) != (version, python):

@@ -1,7 +1,5 @@
 """Releases all labels at once, by a mechanism other than resampling, without peers or messages."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Counts what ``[conditions]`` did to a simulated round."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 
 import msgspec

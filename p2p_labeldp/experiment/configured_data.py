@@ -4,8 +4,6 @@ Several steps before a round need the same table, for example to show its notes,
 to prepare the run. So a user's table is cached, and read again only if its file or its options have changed.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -33,7 +31,7 @@ def own_table(config: Config) -> UserTable | None:
     try:
         status = os.stat(user_paths.resolved(data.csv, field="data.csv"))
         version = status.st_mtime_ns, status.st_size
-    except (OSError, ValueError):  # ``_read_table_cached`` then reports the error
+    except OSError, ValueError:  # ``_read_table_cached`` then reports the error
         version = 0, 0
     return _read_table_cached(
         msgspec.structs.replace(data, test_share=0.5, peers=None), version, kept_reading.current()

@@ -5,8 +5,6 @@ predict can be good in spite of it. So Python callers get a log record, and not 
 their program.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from functools import lru_cache

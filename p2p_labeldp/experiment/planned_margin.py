@@ -35,7 +35,7 @@ def announcement(prepared: PreparedRun) -> Announcement:
         return Announcement()
     try:
         margin = _margin(prepared, min(peers, _MAX_PEERS))
-    except (PrivacyError, ConfigurationError):
+    except PrivacyError, ConfigurationError:
         return Announcement()
     points = counted(max(round(100 * margin), 1), "percentage point")
     within = f"within about {points} if {peers:,} peers report"

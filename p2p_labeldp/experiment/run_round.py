@@ -3,8 +3,6 @@
 The population engine also runs the trusted shuffler and the central mechanisms, which peers cannot run.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -16,12 +16,10 @@ from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.datasets import Split
-
-Scores = TypeVar("Scores")
 
 
 @dataclass(slots=True)
@@ -73,7 +71,7 @@ def clusters(rows: Split, settings: Hashable, fit: Callable[[], Clustered]) -> C
     return kept.clusters[key]
 
 
-def scores(rows: Split, settings: Hashable, compute: Callable[[], Scores]) -> Scores:
+def scores[Scores](rows: Split, settings: Hashable, compute: Callable[[], Scores]) -> Scores:
     """Returns the few numbers that ``compute`` gives. They may depend only on the ``rows`` and the ``settings``."""
     kept = _kept.get()
     if kept is None or (rows_key := kept.key_of(rows)) is None:

@@ -25,8 +25,6 @@ Peers get the centres of the clusters in a manifest, so a round with peers never
 clusters that save calls keep that limit on every engine, so that a simulation predicts a deployment.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field

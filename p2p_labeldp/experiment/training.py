@@ -5,8 +5,6 @@
 costs no privacy.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -24,7 +22,6 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import config_checks, shared_work
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.shared_work import Scores
 from p2p_labeldp.learning import cluster_means, convergence, erm, penalty
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.class_calibration import FlippedReports
@@ -252,7 +249,7 @@ def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
     return non_private, constant_accuracy(prepared.split.test_labels)
 
 
-def non_private_scores(prepared: PreparedRun, score: Callable[[Split, Any], Scores]) -> Scores:
+def non_private_scores[Scores](prepared: PreparedRun, score: Callable[[Split, Any], Scores]) -> Scores:
     """Returns ``score(split, model)`` for the ``non_private_model``, and reports it if that fit did not converge.
 
     Runs that share their work fit that model once for each ``score``, so give the same function each time.

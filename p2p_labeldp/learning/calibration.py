@@ -3,8 +3,6 @@
 This uses only the mechanism's output and public features, so it costs no privacy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -13,8 +13,6 @@ trained without it, as in cross-validation.
 This uses only reports, public features and flip probabilities, so it costs no privacy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -9,8 +9,6 @@ it from following the noise of each cluster. A forest or naive Bayes needs to se
 gets worse. So only logistic regression gets the mean rows by default, as a step of the method ``risk``.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Classifier whose loss corrects for label noise. Importing it imports scikit-learn, which takes about a second."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Sequence
 from typing import Any, Self

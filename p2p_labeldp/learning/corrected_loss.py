@@ -18,8 +18,6 @@ also covers the intercept. scikit-learn's logistic regression accepts no negativ
 minimised here, by L-BFGS.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 
@@ -118,7 +116,8 @@ def scores(features: Reals, weights: npt.NDArray[np.float64], intercept: bool) -
     """Returns the logits W x + b of each row, shape (n, K). With ``intercept``, b is the last column of weights."""
     width = features.shape[1]
     product = (features @ weights[:, :width].T.astype(features.dtype, copy=False)).astype(np.float64, copy=False)
-    return product + weights[:, width] if intercept else product
+    logits: npt.NDArray[np.float64] = product + weights[:, width] if intercept else product
+    return logits
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

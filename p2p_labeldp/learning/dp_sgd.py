@@ -10,8 +10,6 @@ The noisy sum of each batch is released on a public grid with exact Gaussian noi
 reveal nothing.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import Any

@@ -4,11 +4,8 @@ This is the last step of Algorithm 2 (Esfandiari, Mirrokni, Syed, Vassilvitskii,
 already private, so models can be fitted to them any number of times at no further cost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from inspect import signature
 from typing import Any
 
 import numpy as np
@@ -95,7 +92,7 @@ def _make_classifier(
     inverse_strength = penalty.inverse_strength(classes=len(label_space), features=features.shape[1], noise=noise)
     needs_stronger_penalty = model_name == CORRECTED and inverse_strength < LOGISTIC_C
     if needs_stronger_penalty:
-        model.set_params(**l2_penalty(inverse_strength))
+        model.set_params(alpha=1 / inverse_strength)
     return model
 
 
@@ -162,22 +159,10 @@ def accuracy(model: Any, features: npt.NDArray[np.float64], labels: Labels) -> f
     return float(np.mean(predictions(model, features) == labels))
 
 
-def l2_penalty(c: float) -> dict[str, Any]:
-    """Returns the penalty |w|^2 / (2 c) as an argument of scikit-learn's ``LogisticRegression``.
-
-    From version 1.10 on, scikit-learn calls it ``alpha`` = 1/c and deprecates ``C``.
-    """
-    from sklearn.linear_model import LogisticRegression
-
-    if "alpha" in signature(LogisticRegression).parameters:
-        return {"alpha": 1 / c}
-    return {"C": c}
-
-
 def _logistic_regression(seed: int, rows: int) -> Any:
     from sklearn.linear_model import LogisticRegression
 
-    return LogisticRegression(**l2_penalty(LOGISTIC_C), max_iter=1000, random_state=seed)
+    return LogisticRegression(alpha=1 / LOGISTIC_C, max_iter=1000, random_state=seed)
 
 
 def _linear_svm(seed: int, rows: int) -> Any:

@@ -7,8 +7,6 @@ The penalty is chosen without labels. With Z drawn like the noise, S + Z and S -
 fitted to one of them and validated on the other.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -13,8 +13,6 @@ totals are right even if the curve does not suit the classifier.
 This uses only the mechanism's output and public features, so it costs no privacy.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from p2p_labeldp.learning import convergence

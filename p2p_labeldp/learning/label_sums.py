@@ -5,8 +5,6 @@ mean 0 and a known variance N. For risks p = expit(a + X b), the totals have mea
 V = W diag(p (1 - p)) W' + N. ``fit`` minimises (t - W p)' V^-1 (t - W p) + |b|^2 / prior by Gauss-Newton steps.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

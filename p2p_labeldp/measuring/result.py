@@ -1,7 +1,5 @@
 """What ``measure`` returns: a result that a notebook shows as a table."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

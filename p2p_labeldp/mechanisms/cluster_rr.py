@@ -19,8 +19,6 @@ loss of exactly 2. For K = 2 it is enough to add noise to one count, because the
 everywhere by step 2.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 from dataclasses import dataclass

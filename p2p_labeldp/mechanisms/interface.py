@@ -7,8 +7,6 @@ Random numbers come from a ``random.Random``: ``random.SystemRandom()`` in a dep
 a seeded run, whose labels have no privacy.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ All comparisons are between integers, and probabilities are rounded up. Mechanis
 the rounding adds noise and costs no privacy.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np
@@ -65,7 +63,7 @@ def draw_events(probability: npt.ArrayLike, count: int, rng: np.random.Generator
         count: Number of events.
         rng: Source of randomness.
     """
-    thresholds = np.ceil(np.ldexp(probability, 62)).astype(np.int64)
+    thresholds = np.ceil(np.ldexp(np.asarray(probability), 62)).astype(np.int64)
     return np.asarray(rng.integers(0, 2**62, size=count) < thresholds)
 
 

@@ -16,8 +16,6 @@ The learner decides who is in a group, so it can make the fraction ``colluding_s
 ``release`` computes the sums directly, because the masks do not change them. ``protocol.summing`` has the protocol.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Iterator, Sequence

@@ -8,8 +8,6 @@ A changed label moves g from one row to another. With two classes only the secon
 public sum of all g minus the second. ``accounting.gaussian_shares`` has the guarantee.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

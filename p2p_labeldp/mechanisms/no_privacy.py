@@ -1,7 +1,5 @@
 """Releases labels unchanged, as a baseline. Epsilon is infinite."""
 
-from __future__ import annotations
-
 import math
 import random
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ Gaussian mechanism on the integer sum, rounded. Rounding towards zero makes no c
 stays within it. The sum of integers is exact and does not depend on the order.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -14,8 +14,6 @@ P(value <= k)), and the value of a word w is the smallest k with w < T_k. If w e
 decide, and a further word extends it. So the distribution is exact, and delta is 0, if the words are uniform.
 """
 
-from __future__ import annotations
-
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator

@@ -12,8 +12,6 @@ sees the output, the mechanism is ln((1 - f)(K - 1)/f)-label differentially priv
 2014).
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -10,8 +10,6 @@ holds for the words as for real numbers. ``channel[i, j]`` = P(output j | input 
 lambda 1 q^T. The draw can return the true label; the formulas include that.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from fractions import Fraction

@@ -8,8 +8,6 @@ The selected member's index is ``word * size >> 64`` for a uniform 64-bit word. 
 or one more. In total variation, one draw is within size/2^64 of uniform, which the accounting of rosters adds to delta.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

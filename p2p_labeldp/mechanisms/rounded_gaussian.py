@@ -23,8 +23,6 @@ The time of a draw depends a little on its values. ``draw`` therefore never draw
 no protection against an adversary that measures time is claimed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from decimal import Decimal, localcontext
 from fractions import Fraction

@@ -16,8 +16,6 @@ Source: Ghazi, Golowich, Kumar, Manurangsi, Zhang, "Deep learning with label dif
 algorithms 2 and 3.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from fractions import Fraction

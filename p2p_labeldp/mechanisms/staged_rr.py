@@ -11,8 +11,6 @@ labels is the prior for the other members of the cluster, who use RRWithPrior. E
 prior depends only on other members' released labels. So epsilon is that of a single release, and no curator is needed.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass, field
 from fractions import Fraction

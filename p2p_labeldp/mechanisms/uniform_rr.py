@@ -8,8 +8,6 @@ loss is unbiased.
 epsilon = ln(1 + K (1-lambda)/lambda).
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass, field
 from typing import Any, ClassVar

@@ -51,8 +51,6 @@ total delta covers these reports together with all others. ``tests/accounting/te
 the exact distribution of all reports for many such arrangements.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from functools import lru_cache

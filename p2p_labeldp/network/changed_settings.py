@@ -4,8 +4,6 @@ Peers have accepted that manifest, and may have spent their labels on it. So the
 error has to say which values continue the round.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple

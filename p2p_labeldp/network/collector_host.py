@@ -3,8 +3,6 @@
 The real learner, which is in ``experiment.real_round``, and the learner of a local run both use ``run_learner``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import os

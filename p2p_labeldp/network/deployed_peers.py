@@ -1,7 +1,5 @@
 """Sets up peers with their own keys and state files, and runs them. Commands and Python programs share this code."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterator, Sequence

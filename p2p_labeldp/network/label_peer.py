@@ -140,7 +140,7 @@ async def _try_open_round(
             return resolved.outcome, resolved.reason
         setup, reply = resolved
         return await _run_round(context, setup, key, host, opened, reply)
-    except (ConfigurationError, PrivacyError):
+    except ConfigurationError, PrivacyError:
         raise
     except ClockSkew as skew:  # either clock can be the wrong one, so both must be beyond the round's limit
         if setup.is_over_at(skew.theirs) and _end_expired_round(context, setup):

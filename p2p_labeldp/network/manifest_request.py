@@ -1,7 +1,5 @@
 """A peer's first requests: it polls for the manifest until the round is open, and then fetches the columns."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable
@@ -125,7 +123,7 @@ async def fetch_manifest(
         try:
             last_try = min(end, max(loop.time(), slow_from))  # later attempts back off in the sleep below
             reply = wire.decode(await retry_until_reply(client, key, learner, body, end=last_try, silent=silent))
-        except (ClockSkew, LocalProtocolError):
+        except ClockSkew, LocalProtocolError:
             raise
         except (TransportError, ProtocolError) as exc:
             last_error = exc

@@ -5,8 +5,6 @@ help to find out which label is whose. So they count neither answers nor the tra
 that this process sends.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager

@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections.abc import Coroutine
 from dataclasses import dataclass, field
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from msgspec import structs
 
@@ -30,8 +30,6 @@ from p2p_labeldp.runtime.sockets.tls import Tls
 
 _log = logging.getLogger(__name__)
 
-T = TypeVar("T")
-_Setup = TypeVar("_Setup", PeerSetup, PollingPeer)
 Ending = tuple[Outcome, Reason | None]  # of a peer that has not got into a round
 _NOT_UPDATES = "the learner runs a round of labels, which would send the features; this peer agreed to updates only"
 _NOT_LABELS = "the learner runs private updates, but this peer was started for labels; see --updates"
@@ -104,9 +102,9 @@ class PeerProcessContext:
         self.sink(Rejected(peer=setup.name, about=f"policy: {about}"))
         return Outcome.REFUSED, Reason.POLICY
 
-    async def resolve_features(
-        self, setup: _Setup, key: SigningKey, reply: ManifestReply
-    ) -> tuple[_Setup, ManifestReply] | Ended:
+    async def resolve_features[Setup: (PeerSetup, PollingPeer)](
+        self, setup: Setup, key: SigningKey, reply: ManifestReply
+    ) -> tuple[Setup, ManifestReply] | Ended:
         """Resolves the features of the owner's row, and adds the time for this to ``reply``. Or it ends the peer."""
         given_row = setup.given
         if given_row is None:
@@ -130,7 +128,7 @@ class PeerProcessContext:
         elapsed = reply.elapsed + stopwatch.seconds()
         return setup.with_features(features), structs.replace(reply, elapsed=elapsed)
 
-    async def unless_stopped(self, work: Coroutine[None, None, T]) -> T | None:
+    async def unless_stopped[T](self, work: Coroutine[None, None, T]) -> T | None:
         """Returns the result of ``work``. If ``stopped`` is set first, cancels the work and returns None."""
         if self.stopped is None:
             return await work

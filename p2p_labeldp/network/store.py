@@ -19,7 +19,6 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 
@@ -83,7 +82,6 @@ SCHEMA_VERSION = 6
 """Version of the tables. An older file is upgraded in one transaction when it is opened, and a newer file is refused.
 A change of the tables needs a new version, and a script in ``migrations.state_files``."""
 
-Entry = TypeVar("Entry", bound=Event)
 _LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
 """Table of each kind of ledger entry. Its columns are the fields of the event."""
 _NOT_CHECKPOINTED = (
@@ -368,14 +366,14 @@ def _explain_open_failure(error: OSError | sqlite3.Error) -> str:
     return f"is not a state file: {error}"
 
 
-def _read_last_event(db: sqlite3.Connection, kind: type[Entry]) -> Entry | None:
+def _read_last_event[Entry: Event](db: sqlite3.Connection, kind: type[Entry]) -> Entry | None:
     """Returns the last event of a kind in the log, or None."""
     row = db.execute("SELECT fact FROM log WHERE kind = ? ORDER BY n DESC LIMIT 1", (kind.__name__,)).fetchone()
     event = None if row is None else stored_events.decode(row[0])
     return event if isinstance(event, kind) else None
 
 
-def _read_ledger_entries(db: sqlite3.Connection, kind: type[Entry]) -> list[Entry]:
+def _read_ledger_entries[Entry: Event](db: sqlite3.Connection, kind: type[Entry]) -> list[Entry]:
     """Reads a ledger. An older file that is not upgraded can lack the table, or columns that have a default."""
     names = [name for [name] in db.execute("SELECT name FROM pragma_table_info(?)", (_LEDGERS[kind],))]
     rows = db.execute(f"SELECT * FROM {_LEDGERS[kind]} ORDER BY at") if names else ()  # noqa: S608  constants

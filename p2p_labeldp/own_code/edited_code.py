@@ -4,8 +4,6 @@ Python keeps a module after its file has been edited. An audit of such a class w
 So each function in memory is compared with what its file compiles to now.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from functools import lru_cache
@@ -60,7 +58,7 @@ def _is_users(module: str) -> bool:
 def _fingerprints_in(text: bytes) -> frozenset[object]:
     try:
         return frozenset(map(_fingerprint, _walk_code(compile(text, "", "exec", dont_inherit=True))))
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return frozenset()
 
 

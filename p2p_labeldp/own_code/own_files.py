@@ -168,5 +168,5 @@ def _imports(source: ModuleSource) -> Iterator[str]:
 def _nodes(source: ModuleSource) -> Iterator[ast.AST]:
     try:
         return ast.walk(ast.parse(source.text))
-    except (SyntaxError, ValueError):  # running the module reports it, with its line
+    except SyntaxError, ValueError:  # running the module reports it, with its line
         return iter(())

@@ -8,8 +8,6 @@ Loading runs the user's code. Only an argument may lead here, never the content 
 object, and any failure of the user's code, is a ``ConfigurationError``.
 """
 
-from __future__ import annotations
-
 import hashlib
 import importlib
 import inspect
@@ -32,6 +30,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import Labels, Released
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.own_code import edited_code, own_files
+from p2p_labeldp.user_io.signatures import signature
 
 FIELD = "--mechanism"
 CLASSES = 2
@@ -103,7 +102,7 @@ class Code:
         """Whether the mechanism has ``release``. A function is taken to create one if it requires ``num_classes``."""
         if not inspect.isroutine(self.found):
             return hasattr(self.found, "release")
-        classes = inspect.signature(self.found).parameters.get("num_classes")
+        classes = signature(self.found).parameters.get("num_classes")
         return classes is not None and classes.default is classes.empty
 
     def made(self, **offered: Any) -> Any:
@@ -120,7 +119,7 @@ class Code:
         elif hasattr(maker, "sample") or hasattr(maker, "release"):
             return maker
         with _explaining(f"calling {self.name} to create the mechanism failed"):
-            known = inspect.signature(maker).parameters
+            known = signature(maker).parameters
             return maker(**{key: value for key, value in offered.items() if key in known and value is not None})
 
 

@@ -8,8 +8,6 @@ and follow the deadlines, whereas it must refuse a manifest with a field that it
 bytes of its first message in the same way (RFC 8446, section 4.1.3). The nonce also has the tag of ``question``.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 from collections.abc import Callable

@@ -22,8 +22,6 @@ A *box* is a sealed label. A field or argument ``roster`` holds the digest of th
 ``make`` takes the roster itself.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 from dataclasses import dataclass, field

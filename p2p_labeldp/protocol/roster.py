@@ -8,8 +8,6 @@ A roster for secure aggregation (a masked sum) has delta = 0, and the smallest n
 No label is flipped, so its flip probability is the one at which a flipped label would be pure noise.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field, replace

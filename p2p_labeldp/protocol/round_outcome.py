@@ -1,7 +1,5 @@
 """The learner's data after a round: rosters, reports, signatures."""
 
-from __future__ import annotations
-
 import msgspec
 
 from p2p_labeldp.accounting.planning import RosterPlan

@@ -1,7 +1,5 @@
 """Settings that the learner chooses before a round opens."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

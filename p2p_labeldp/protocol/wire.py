@@ -1,7 +1,5 @@
 """Encodes and decodes the messages of this package's protocols."""
 
-from typing import TypeVar
-
 import msgspec
 
 from p2p_labeldp.errors import MalformedMessage
@@ -13,10 +11,8 @@ CODEC = Codec(AnyMessage)
 decode = CODEC.decode
 kind_of = CODEC.kind_of
 
-T = TypeVar("T")
 
-
-def decode_payload(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T:
+def decode_payload[T](payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T:
     """Decodes the content of a verified envelope. The verification has already limited its length.
 
     Raises:

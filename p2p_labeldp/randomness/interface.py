@@ -1,7 +1,5 @@
 """The random choices that a party can ask for. ``seeded`` and ``secret`` implement them."""
 
-from __future__ import annotations
-
 import random
 from typing import Protocol
 

@@ -17,8 +17,6 @@ usually the previous word, so the noise would be wrong. Two rules prevent this:
 - A block of words can still fail, if memory runs out. The draw then raises an exception when it ends (``_DrawLock``).
 """
 
-from __future__ import annotations
-
 import ctypes
 import hashlib
 import itertools
@@ -87,7 +85,7 @@ def _shake_words(key: bytes) -> tuple[Iterator[int], Iterator[int]]:
     blocks = itertools.compress(map(struct.Struct(f"<{BLOCK_WORDS}Q").unpack, digests), finished)
     # A failed block ends the stream. NumPy's rejection sampling then needs further words to finish its draw.
     words = itertools.chain(itertools.chain.from_iterable(blocks), _FILLER)
-    return words, map(operator.sub, begun, finished)
+    return words, map(operator.sub, begun, finished, strict=False)
 
 
 class _KeyedBits:

@@ -6,8 +6,6 @@ masks and the noise of a masked sum also need a secret of that round, which the 
 malicious learner, a peer's selection is drawn afresh and stored (``unforeseeable``).
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import os

@@ -1,7 +1,5 @@
 """The random choices of one party in a seeded run, read from the words of ``streams``."""
 
-from __future__ import annotations
-
 import random
 
 import numpy as np

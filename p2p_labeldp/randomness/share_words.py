@@ -1,7 +1,5 @@
 """The random words from which peers draw their noise shares in secure aggregation (masked sums)."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 

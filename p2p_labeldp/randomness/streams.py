@@ -26,8 +26,6 @@ A peer has four words. A fifth would be the first word of the next peer, so requ
 SHARES, a peer has as many words as it needs, rounded up to a multiple of four.
 """
 
-from __future__ import annotations
-
 import os
 import random
 from enum import IntEnum

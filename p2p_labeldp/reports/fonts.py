@@ -101,10 +101,9 @@ def _is_placeholder(family: str) -> bool:
 def _letters_in(entry: Any, letters: Iterable[str]) -> set[str]:
     from matplotlib.ft2font import FT2Font
 
-    index = getattr(entry, "index", 0)  # Matplotlib before 3.11 knows only the first font of a file
     try:
-        font = FT2Font(entry.fname, face_index=index) if index else FT2Font(entry.fname)
-    except (OSError, RuntimeError):  # it was removed or damaged after Matplotlib had listed it
+        font = FT2Font(entry.fname, face_index=entry.index)
+    except OSError, RuntimeError:  # it was removed or damaged after Matplotlib had listed it
         return set()
     return {letter for letter in letters if font.get_char_index(ord(letter))}
 

@@ -14,8 +14,6 @@ label moves a row from one count to another, so the scale is 2/epsilon.
 An infinite epsilon, as in a run with a seed, gives exact counts. Rows with scores then have a cell each.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from bisect import bisect_left

@@ -8,8 +8,6 @@ The leading score comes first in tables and figures, beside two baselines: ``Sco
 a model that is trained on the true labels.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

@@ -8,7 +8,6 @@ corruption threshold is exceeded. The guarantee of a user's mechanism is only it
 import math
 from collections.abc import Sequence
 from functools import partial
-from typing import TypeAlias
 
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, MaskedSums, PureRelease
@@ -22,7 +21,7 @@ from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums, square
 from p2p_labeldp.results import feature_sums, masked_rounds
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
-AnyMechanism: TypeAlias = LabelMechanism | MaskedFeatureSums
+type AnyMechanism = LabelMechanism | MaskedFeatureSums
 RESAMPLING = kinds.RESAMPLING
 MASKED_COUNTS = masked_counts.KIND.key
 RUN_BY_PEERS = tuple(key for key, kind in kinds.table().items() if kind.by_peers)

@@ -13,8 +13,6 @@ A run's directory holds
 - what ``statement`` adds: ``guarantee.json``, and ``evidence.json`` where there is any
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

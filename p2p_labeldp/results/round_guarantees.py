@@ -9,8 +9,6 @@ Above ``SEARCHED_SIZE`` only a few values are tried, and above ``TRIED_SIZE`` th
 against every coalition. In both cases the method says ``bound``.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from functools import lru_cache

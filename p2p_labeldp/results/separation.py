@@ -8,8 +8,6 @@ The variances of a column's categories are added up, so each counts about as muc
 every rare category, and a figure for each would bury the columns that matter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 import numpy as np

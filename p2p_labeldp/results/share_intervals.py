@@ -14,8 +14,6 @@ That this covers 95 % is not proved. The tests compute the coverage of small rou
 **Masked counts.** Their noise does not depend on the labels, so its own quantile gives an exact interval.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -175,7 +173,7 @@ def noise_reach(shape: float, scale: float, members: int) -> int:
 
 
 def _as_shares(
-    classes: Sequence[str], estimates: Floats, fewest: Integers, most: Integers, *, members: int
+    classes: Sequence[str], estimates: Floats | Integers, fewest: Integers, most: Integers, *, members: int
 ) -> list[ClassShare]:
     rows = np.clip(np.column_stack([estimates, fewest, most]) / members, 0, 1).tolist()
     return [

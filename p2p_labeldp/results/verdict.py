@@ -5,8 +5,6 @@ always predicts the most frequent class of the held-out rows. A verdict reads no
 costs no further privacy. Its tests allow for the noise of these counts.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from enum import Enum

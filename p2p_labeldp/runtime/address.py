@@ -1,13 +1,10 @@
 """Addresses of peers and learners: the class ``Address``, and its text form ``id@host:port``."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable
 from contextlib import suppress
 from functools import lru_cache
-from typing import TypeAlias
 
 import msgspec
 
@@ -17,7 +14,7 @@ from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.wording import as_typed
 
 # Given the id of an authenticated sender and a body, returns the body of the reply, at once.
-Handler: TypeAlias = Callable[[bytes, bytes], bytes]
+type Handler = Callable[[bytes, bytes], bytes]
 
 KEPT_AUTHORITIES = 1 << 14  # enough for 10,000 peers in one process; 250 bytes each
 MAX_HOST_LENGTH = 253  # of a DNS name in text form

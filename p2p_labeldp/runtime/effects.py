@@ -4,8 +4,6 @@ The order gives write-ahead logging: an event to persist is on disk before any l
 reply to the current request.
 """
 
-from typing import TypeAlias
-
 import msgspec
 
 from p2p_labeldp.events import Event
@@ -41,4 +39,4 @@ class Send(msgspec.Struct, frozen=True):
     queued: bool = False
 
 
-Effect: TypeAlias = Persist | Observed | Send
+Effect = Persist | Observed | Send

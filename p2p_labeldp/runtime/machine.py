@@ -13,7 +13,7 @@ import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from enum import Enum
-from typing import Any, TypeVar
+from typing import Any
 
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
@@ -244,10 +244,7 @@ class StateMachine(ABC):
         """Called with the time that each reply took, before the reply is handled."""
 
 
-State = TypeVar("State", bound=Enum)
-
-
-def after(event: str, *, state: State, table: Mapping[tuple[State, str], State]) -> State:
+def after[State: Enum](event: str, *, state: State, table: Mapping[tuple[State, str], State]) -> State:
     """Returns the state that follows ``state`` after an event.
 
     Raises:

@@ -15,12 +15,12 @@ simulated network or clock, waiting takes no time, so every request counts as se
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum, auto
-from typing import Any, TypeAlias
+from typing import Any
 
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
 
-Continuation: TypeAlias = Callable[[Any, str, float], None]
+type Continuation = Callable[[Any, str, float], None]
 """Called with the reply, an empty reason and ``now``; or with None, the reason ``timeout`` or ``unreachable``, and
 ``now``."""
 

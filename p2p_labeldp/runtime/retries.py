@@ -32,7 +32,6 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import TypeAlias
 
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
@@ -48,7 +47,7 @@ _MAX_OPEN_ATTEMPTS = 3  # an attempt times out after this many retry delays, bec
 BACKOFF_FACTOR = 1.25  # per lost attempt; small, because a lossy link needs a dozen attempts in one phase
 _QUICK_ATTEMPTS = 12  # after so many losses the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
 
-Try: TypeAlias = tuple[Address, Message, Continuation]
+type Try = tuple[Address, Message, Continuation]
 """One attempt: its recipient, its message, and the callback for its result, unless the request has ended by then."""
 
 

@@ -8,17 +8,14 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TypeVar
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.results import output_files
 from p2p_labeldp.user_io import durable_files
 
-Row = TypeVar("Row")
-
 
 @contextmanager
-def opened(
+def opened[Row](
     file: Path,
     read: Callable[[bytes], Row],
     *,

@@ -4,6 +4,7 @@
 - ``decoding``: the one place where the bytes of a user's file become text
 - ``meanings``: the words that users try for our settings, from which all hints are made
 - ``unknown_arguments``: what to write in place of an argument that does not exist
+- ``signatures``: the parameters of a function, whatever its annotations name
 - ``wording``: counts and times as text; ``remedies``: sentences that name an option
 - ``operator_commands``: the commands that the containers of a deployment print, for example to fetch the result
 - ``long_names``: shortens the names in a list so that they stay different

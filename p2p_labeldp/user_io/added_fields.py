@@ -9,12 +9,10 @@ A ``msgspec.Struct`` needs only the default, because it is restored by its const
 """
 
 from dataclasses import MISSING, Field, fields
-from typing import Any, TypeVar
-
-_Class = TypeVar("_Class", bound=type)
+from typing import Any
 
 
-def fills_added_fields(cls: _Class) -> _Class:
+def fills_added_fields[Class: type](cls: Class) -> Class:
     """Gives the fields that a pickle lacks their defaults. Write it above ``@dataclass(frozen=True, slots=True)``."""
     # A base class could not do this, because `dataclass` overrides an inherited `__setstate__`.
     cls.__setstate__ = _restore  # type: ignore[attr-defined]  # `type` does not declare it, but pickle reads it

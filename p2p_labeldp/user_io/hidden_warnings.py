@@ -5,8 +5,6 @@ restores the list that it found. If two such blocks overlap, the later one resto
 user's program sees no warning again. ``hiding`` instead adds a filter that matches only in the calling thread.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import threading
@@ -35,7 +33,7 @@ class _ThreadPattern(threading.local):
 @contextmanager
 def hiding(message: str = "", category: type[Warning] = Warning) -> Iterator[None]:
     """Ignores this thread's warnings of the category whose text begins with the pattern ``message``."""
-    if getattr(sys.flags, "context_aware_warnings", False):  # from Python 3.14 on, a thread can have its own filters
+    if sys.flags.context_aware_warnings:  # each thread then has its own filters
         with warnings.catch_warnings():
             warnings.filterwarnings("ignore", message, category)
             yield

@@ -4,8 +4,6 @@ A container knows neither the folder of its deployment nor the command that wrot
 lines into its environment.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -17,14 +17,11 @@ holds the plain text, and beside it what ``wordings_of`` returns, from which ``w
 public function takes a ``Reader``, and returns the words for that reader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
-from typing import TypeAlias
 
-Reader: TypeAlias = Callable[[str], str]
+type Reader = Callable[[str], str]
 """Chooses the words of a text: ``str`` for a command, ``for_python`` or ``plainly``."""
-Wordings: TypeAlias = Mapping[str, tuple[str, str]]
+type Wordings = Mapping[str, tuple[str, str]]
 """The words for Python and the plain words of some texts, by their words for a command."""
 
 

@@ -8,14 +8,12 @@ stays a ``TypeError`` that begins with Python's words, because programs may test
 import functools
 import inspect
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 from p2p_labeldp.user_io import meanings
 from p2p_labeldp.user_io.meanings import HintOffer, SettingMeaning
 from p2p_labeldp.user_io.remedies import for_python
-
-F = TypeVar("F", bound=Callable[..., Any])
-_Class = TypeVar("_Class", bound=type)
+from p2p_labeldp.user_io.signatures import signature
 
 _SAVE_TABLE = "call frame().to_csv(FILE) on the result to save it"
 _EVERY_ROW = "every row is a peer, so give as many rows as you want peers"
@@ -56,7 +54,7 @@ class ConfigKeyHints(NamedTuple):
     offer: Callable[[SettingMeaning, str | None], HintOffer]
 
 
-KeysOfCall: TypeAlias = Callable[[Mapping[str, Any]], ConfigKeyHints]
+type KeysOfCall = Callable[[Mapping[str, Any]], ConfigKeyHints]
 
 
 def check_call(
@@ -67,7 +65,7 @@ def check_call(
     A function with a configuration has ``keys_of``, which gets the arguments of the call.
     """
     title = function.__qualname__.removesuffix(".__init__")
-    parameters = inspect.signature(function).parameters
+    parameters = signature(function).parameters
     kinds = {parameter.kind for parameter in parameters.values()}
     positional = [name for name, one in parameters.items() if one.kind <= inspect.Parameter.POSITIONAL_OR_KEYWORD]
     names = [name for name in parameters if name not in ("self", "cls") and not name.startswith("_")]
@@ -84,7 +82,7 @@ def check_call(
     return check
 
 
-def explains_arguments(function: F) -> F:
+def explains_arguments[F: Callable[..., Any]](function: F) -> F:
     """Decorator that applies ``check_call``, for a function that must get its arguments unchanged."""
     check = check_call(function)
 
@@ -96,7 +94,7 @@ def explains_arguments(function: F) -> F:
     return cast("F", checked)
 
 
-def explains_fields(cls: _Class) -> _Class:
+def explains_fields[Class: type](cls: Class) -> Class:
     """Applies ``explains_arguments`` to the constructor of a dataclass. Write it above ``@dataclass``."""
     cls.__init__ = explains_arguments(cls.__init__)  # type: ignore[misc]  # it is that of this very class
     return cls

@@ -77,7 +77,7 @@ def printable(line: str, *, hidden: str = "?") -> str:
             return character
         return " " if unicodedata.category(character) == "Zs" else hidden
 
-    return "".join(map(shown, range(len(line)), line))
+    return "".join(map(shown, range(len(line)), line, strict=True))
 
 
 def shortened(name: str, most: int) -> str:

@@ -3,8 +3,6 @@
 Each function returns the error E|Z - u|^2 in closed form, and a sampler.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The name and the look that each mechanism has in all figures. The colours are those of ``compare --epsilons``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

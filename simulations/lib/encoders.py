@@ -1,7 +1,5 @@
 """Reads labelled texts or images, and turns them into features with a pretrained encoder from Hugging Face."""
 
-from __future__ import annotations
-
 import csv
 import gzip
 import hashlib

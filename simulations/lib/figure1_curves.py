@@ -10,8 +10,6 @@ for each data set and epsilon. They form an additive lattice: with one parameter
 parameters as many points, spread over the box.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable, Mapping

@@ -9,8 +9,6 @@ most, and divided by one number, so that the rows have a root mean squared norm 
 the features of the first half, with one start and at most ``ITERATIONS`` iterations. Each trial has its own start.
 """
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Reads the table of Figure 1: means with intervals, comparisons of curves, and the figure."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

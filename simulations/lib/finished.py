@@ -5,8 +5,6 @@ line is dropped. Cells of other settings stay in the file and are ignored. The s
 lists. After changing code that they do not mention, delete the file.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os
@@ -16,9 +14,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
-from typing import Any, Protocol, Self, TypeVar
+from typing import Any, Protocol, Self
 
-from lib.frame import Row, Simulation
+from lib.frame import Simulation
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.user_io import durable_files
 
@@ -33,9 +31,6 @@ class Cell(Protocol):
     def key(self) -> str:
         """Name of the cell, unique for given settings."""
         ...
-
-
-C = TypeVar("C", bound=Cell)
 
 
 class Finished:
@@ -91,7 +86,7 @@ class Finished:
         self._file.close()
 
 
-def finish(title: str, cells: Sequence[C], work: Callable[[C], Value], *, kept: Finished, jobs: int) -> None:
+def finish[C: Cell](title: str, cells: Sequence[C], work: Callable[[C], Value], *, kept: Finished, jobs: int) -> None:
     """Runs all cells without a saved result.
 
     Args:
@@ -114,7 +109,7 @@ def finish(title: str, cells: Sequence[C], work: Callable[[C], Value], *, kept: 
             print(f"{title}: {total}/{len(cells)}, {kept.cpu_seconds:.0f} s of CPU so far", file=sys.stderr, flush=True)
 
 
-def once(simulation: Simulation, key: str, kind: type[Row], rows: Callable[[], Iterable[Row]]) -> list[Row]:
+def once[Row](simulation: Simulation, key: str, kind: type[Row], rows: Callable[[], Iterable[Row]]) -> list[Row]:
     """Returns the rows of a curve, which are dataclasses. With ``--parts``, they are computed only in the first run."""
     parts = simulation.folders.get("parts")
     if parts is None:
@@ -126,7 +121,7 @@ def once(simulation: Simulation, key: str, kind: type[Row], rows: Callable[[], I
         return [kind(**row) for row in kept.values[key]["rows"]]
 
 
-def _timed(work: Callable[[C], Value], cell: C) -> tuple[str, Value, float]:
+def _timed[C: Cell](work: Callable[[C], Value], cell: C) -> tuple[str, Value, float]:
     start = time.process_time()
     value = work(cell)
     return cell.key, value, time.process_time() - start

@@ -9,24 +9,20 @@
     return simulation.verdict(failures, held="all claims hold")
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any, TypeVar
+from typing import Any, get_type_hints
 
 from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.reports import plots
 
 RESULTS = Path(__file__).parents[1] / "results"
-
-Row = TypeVar("Row")
 
 
 def arguments(doc: str | None, *, quick: str) -> argparse.ArgumentParser:
@@ -151,9 +147,8 @@ def read_table(path: Path) -> tuple[list[str], list[dict[str, str]]]:
     return [line.removeprefix("# ") for line in above], list(csv.DictReader(lines[len(above) :]))
 
 
-def read_rows(path: Path, kind: type[Row]) -> list[Row]:
+def read_rows[Row](path: Path, kind: type[Row]) -> list[Row]:
     """Returns the rows of a table as objects of the frozen dataclass that they were written from. Its fields are str,
     int or float."""
-    read = {"str": str, "int": int, "float": float}
-    types = {field.name: read[str(field.type)] for field in fields(kind)}  # type: ignore[arg-type]  # a dataclass
+    types = get_type_hints(kind)
     return [kind(**{name: types[name](value) for name, value in row.items()}) for row in read_table(path)[1]]

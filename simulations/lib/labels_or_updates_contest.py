@@ -1,7 +1,5 @@
 """Evaluates the table of labels_or_updates.py: the best pipeline in each cell, and claims that do not hold."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

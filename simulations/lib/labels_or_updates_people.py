@@ -1,7 +1,5 @@
 """Data for labels_or_updates.py: a synthetic distribution with exact accuracies, and the rows of two real data sets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache

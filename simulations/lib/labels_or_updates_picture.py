@@ -1,7 +1,5 @@
 """The figure of labels_or_updates.py: a panel for each cell, and a map of the best pipeline."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The pipelines of labels_or_updates.py. Each one gets people and an epsilon, and returns an accuracy."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

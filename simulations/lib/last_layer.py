@@ -5,8 +5,6 @@ cross-entropy. The parameters are U in C order. The gradients of many clients ar
 with thousands of clients costs about as much as their private reports, and needs no JAX.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

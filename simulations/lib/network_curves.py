@@ -1,7 +1,5 @@
 """Runs all curves of a simulation of a network, and writes the table, the figure and the result."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, replace

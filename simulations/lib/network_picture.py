@@ -1,7 +1,5 @@
 """Draws the accuracy of a network over the rounds."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

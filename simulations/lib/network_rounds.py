@@ -21,8 +21,6 @@ eps1, up to the first measurement.
 the same clients in each round and the same random numbers.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import time

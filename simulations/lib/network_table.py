@@ -1,7 +1,5 @@
 """The table of a simulation of a network: its rows, and the claims about them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -20,8 +20,6 @@ JAX comes with the extra ``jax`` and is imported when it is first needed. Withou
 ``ConfigurationError``. Gradients are float32; calculate norms in float64.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The setting of ``private_logistic.py``, its exact excess risk, and the error that the sandwich formula predicts."""
 
-from __future__ import annotations
-
 import math
 from functools import lru_cache
 

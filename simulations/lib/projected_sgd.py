@@ -16,8 +16,6 @@ The last step rounds to a public grid and adds exact noise (``noise_grid``), so 
 reveal nothing. The noise of the earlier steps, which is not released, is drawn in doubles.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -15,8 +15,6 @@ Source: Asi, Feldman, Nelson, Nguyen, Talwar, "Fast Optimal Locally Private Mean
 NeurIPS 2023 (arXiv 2306.04444). c and the error are derived in this project.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import Literal

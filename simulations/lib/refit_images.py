@@ -8,8 +8,6 @@ Random features show what pretraining is worth. They are max(0, W x) for the pix
 are as many of them as an embedding has.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,8 +1,6 @@
 """The figure of ``refit_pretrained.py``: images and words by round, images by eps1, and the gain by clients per
 round."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any

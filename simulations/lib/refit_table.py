@@ -1,7 +1,5 @@
 """The table of ``refit_pretrained.py``: its rows by curve, and each curve's share of the possible gain."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

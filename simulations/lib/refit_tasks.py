@@ -1,7 +1,5 @@
 """The tasks of ``refit_pretrained.py``: models and data for images and for words."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

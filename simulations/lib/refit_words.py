@@ -15,8 +15,6 @@ Model: embeddings E of the context's words, shape (V + 2, ``WIDTH``), one after 
 model", 2003). It is pretrained in NumPy by stochastic gradient descent. Afterwards only U changes.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections import Counter

@@ -17,8 +17,6 @@ An update that is not finite is refused and counts as an update of zeros, as it 
 Source: Bhowmick et al., arXiv 1812.00984. The covariance at the optimum is derived in this project (``privunit``).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -15,7 +15,7 @@ def evaluated(*, count: int = 1, share: float | None = None):
 
 
 @own_errors
-def deferred(*, count: "int" = 1, share: "float | None" = None):
+def deferred(*, count: int = 1, share: float | None = None):
     return count, share
 
 

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-import sklearn
 from sklearn.linear_model import LogisticRegression
 from sklearn.utils import parallel
 
@@ -136,7 +135,7 @@ def test_a_named_warning_is_hidden_in_a_task_of_scikit_learn_too():
 def test_a_filter_that_a_fold_sets_ends_with_the_fold():
     before = list(warnings.filters)
     parallel.Parallel()([parallel.delayed(warnings.simplefilter)("ignore")])
-    assert warnings.filters == before or sklearn.__version__.startswith("1.6.")  # this version restores no filters
+    assert warnings.filters == before
 
 
 def test_a_task_for_another_process_can_be_pickled_while_warnings_are_hidden():

@@ -12,7 +12,6 @@ import zipfile
 from collections import Counter
 from pathlib import Path
 
-import numpy as np
 import pytest
 from sklearn.exceptions import InconsistentVersionWarning
 
@@ -31,8 +30,6 @@ def reference_to(module, name):
 def unpickled(name):
     with zipfile.ZipFile(Path(__file__).parent / "early-pickles.zip") as archive:
         data = archive.read(f"{name}.pickle")
-    if b"numpy._core" in data and np.__version__.startswith("1."):
-        pytest.skip("NumPy 2 has pickled the arrays")
     with warnings.catch_warnings():
         warnings.simplefilter("error", InconsistentVersionWarning)
         try:

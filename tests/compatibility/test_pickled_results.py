@@ -49,8 +49,6 @@ MODELS = [(version, name) for version, names in PREDICTIONS.items() for name in 
 def unpickled(version, name):
     """Loads a stored result, or skips the test if the installed libraries do not promise to read their part of it."""
     data = (ARCHIVES[version] / f"{name}.pickle").read_bytes()
-    if b"numpy._core" in data and np.__version__.startswith("1."):
-        pytest.skip("NumPy 2 has pickled the arrays")
     with warnings.catch_warnings():
         warnings.simplefilter("error", InconsistentVersionWarning)
         try:

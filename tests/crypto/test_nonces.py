@@ -65,7 +65,7 @@ def test_no_nonce_is_accepted_twice_within_its_validity(arrivals, capacity):
         now += pause
         try:
             cache.accept(ADA, nonce(number), now=now)
-        except (ReplayedMessage, NonceCacheFull):
+        except ReplayedMessage, NonceCacheFull:
             continue
         if number in accepted_at:
             assert now > accepted_at[number] + KEPT_SECONDS

@@ -40,7 +40,7 @@ def played(rows, *, count, seed=0, **settings):
 
 
 def weakly_penalised(features, labels):
-    model = LogisticRegression(**erm.l2_penalty(0.1), max_iter=1000)
+    model = LogisticRegression(alpha=10, max_iter=1000)
     return make_pipeline(StandardScaler(), model).fit(features, labels)
 
 

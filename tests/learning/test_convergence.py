@@ -36,7 +36,6 @@ def stop_early(monkeypatch, solver="plain"):
         monkeypatch.setitem(erm.MODELS, "linear_svm", lambda *_: LinearSVC(max_iter=1))
     elif solver == "means":
         monkeypatch.setattr(risk_model, "LogisticRegression", lambda **_: LogisticRegression(max_iter=1))
-        monkeypatch.setattr(erm, "l2_penalty", lambda _: {})
     elif solver == "corrected":
         short = partial(corrected_logistic.CorrectedLogisticRegression, max_iter=1)
         monkeypatch.setattr(corrected_logistic, "CorrectedLogisticRegression", short)

@@ -11,7 +11,6 @@ from sklearn.utils.estimator_checks import check_estimator
 from p2p_labeldp.data import datasets
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning.corrected_logistic import CorrectedLogisticRegression
-from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 
 SPLIT = datasets.load("digits", seed=0, test_share=0.2)
@@ -31,7 +30,7 @@ def test_without_correction_the_model_is_that_of_scikit_learn(num_classes):
     tol = 1e-8  # below it rounding ends the search, on some data and processors, before it is reached
     ours = CorrectedLogisticRegression(l2=l2, fit_intercept=False, tol=tol, max_iter=5000).fit(X, y)
     C = 1 / (l2 * len(X)) if num_classes > 2 else 2 / (l2 * len(X))
-    theirs = LogisticRegression(**l2_penalty(C), fit_intercept=False, tol=tol, max_iter=5000).fit(X, y)
+    theirs = LogisticRegression(alpha=1 / C, fit_intercept=False, tol=tol, max_iter=5000).fit(X, y)
     # two classes: scikit-learn has one vector, the softmax two opposite halves of it, and half the penalty
     assert ours.predict_proba(X) == pytest.approx(theirs.predict_proba(X), abs=1e-5)
     assert (ours.predict(X) == theirs.predict(X)).all()

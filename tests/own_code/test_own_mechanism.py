@@ -115,6 +115,12 @@ def mine(tmp_path):
     return lambda name: f"{path}:{name}"
 
 
+def test_annotations_may_use_names_that_only_a_type_checker_imports(tmp_path):
+    path = tmp_path / "typed.py"
+    path.write_text(f"{SOURCE}\ndef create() -> Mechanism: return Right()")
+    assert main(["audit", "--cluster-size=16", "--trials=2000", "--steps=0", f"--mechanism={path}:create"]) == 0
+
+
 def audited(capsys, reference, *more):
     asked = ["audit", "--cluster-size", "16", "--trials", "40000", "--steps", "0"]
     status = main([*asked, "--mechanism", reference, "--json", *more])

@@ -31,7 +31,7 @@ def chances_of_counts(played, cluster):
     values = np.arange(members + 1)
     kept = binom.pmf(values, values[:, None], 1 - flip)
     gained = binom.pmf(values, members - values[:, None], flip / (played.counts.shape[1] - 1))
-    flipped = np.array(list(map(np.convolve, kept, gained)))[:, : members + 1]
+    flipped = np.array(list(map(np.convolve, kept, gained, strict=True)))[:, : members + 1]
     if not played.is_resampled:
         return flipped
     return flipped @ binom.pmf(np.arange(reports + 1), reports, values[:, None] / members)

@@ -1,7 +1,5 @@
 """Tables can be written and read again, and a failing claim gives exit status 1."""
 
-from __future__ import annotations
-
 import math
 import sys
 from dataclasses import asdict, dataclass

@@ -3,7 +3,7 @@
 import gc
 import sys
 
-_RUNS = 3  # the first runs fill caches, and in Python 3.12 they also switch on the events of instructions
+_RUNS = 3  # the first runs fill caches
 
 
 def executed_by(function):
@@ -18,7 +18,7 @@ def _record(function):
     executed = []
 
     def trace(frame, event, _argument):
-        frame.f_trace = trace  # Python 3.13 reports instructions only if a frame has this before the next line
+        frame.f_trace = trace  # Python reports instructions only if a frame has this before the next line
         frame.f_trace_opcodes = True
         if event == "opcode":
             executed.append((frame.f_code.co_filename, frame.f_code.co_name, frame.f_lasti))

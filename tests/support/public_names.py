@@ -5,8 +5,6 @@
 A line of that file is ``module:name(argument, optional=, *, keyword=)``, with the module's path in the package.
 """
 
-from __future__ import annotations
-
 import inspect
 import runpy
 from collections.abc import Iterator
@@ -26,7 +24,7 @@ def arguments(value: Any) -> str | None:
     """Returns the arguments of a call, ``=`` behind those that can be left out; None for what has no signature."""
     try:
         parameters = list(inspect.signature(value).parameters.values())
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     words, by_keyword = [], False
     for one in parameters:

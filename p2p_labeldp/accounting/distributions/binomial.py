@@ -5,8 +5,6 @@ computed as a product of positive factors, so nothing cancels. For n trials, the
 to the smallest doubles. The argument ``log_scale`` keeps even smaller probabilities from underflowing.
 """
 
-from __future__ import annotations
-
 import math
 from functools import lru_cache
 

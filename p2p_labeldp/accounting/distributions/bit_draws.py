@@ -5,8 +5,6 @@ the same probability. The bounds of ``multiclass_pool`` and of ``looser_class_bo
 tables depend on no flip probability, epsilon or number of classes, so each is computed once in a process.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

@@ -4,8 +4,6 @@ Truncation is accounted for: a distribution whose computed values sum to 1 - x a
 delta.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 

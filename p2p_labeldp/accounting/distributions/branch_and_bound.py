@@ -38,8 +38,6 @@ The argument ``tail`` is the probability that may be cut off each end of a binom
 added to delta. ``walk`` yields the probabilities of T, multiplied by e^(2 LOG_SCALE) to avoid underflow.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 from collections.abc import Callable, Iterator

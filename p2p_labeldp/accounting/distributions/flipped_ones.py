@@ -99,4 +99,5 @@ class Pool:
         shifted = np.zeros((spread + 1, common.size + spread))
         for j in range(spread + 1):
             shifted[j, j : j + common.size] = common
-        return within @ shifted
+        laws: Floats = within @ shifted
+        return laws

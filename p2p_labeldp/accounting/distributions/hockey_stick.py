@@ -6,8 +6,6 @@ P/Q is above e^eps. So e^eps(delta) = max over such E of (P(E) - delta)/Q(E). Th
 outcomes sorted by ratio.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ probabilities every ``BLOCK`` counts, and uses P(t+1) = P(t) (r-t)/(t+1) q/(1-q)
 flipped ones. All terms are positive. A bound on the truncated mass is returned, to be added to delta.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ nodes give an upper bound, provided that they ascend and end at ``trials``. All 
 cases, and no row depends on the others.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials

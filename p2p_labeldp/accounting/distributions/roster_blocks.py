@@ -27,8 +27,6 @@ With an agreed pool, the pools are h..s and any number of reports can arrive, bu
 N ~ Bin(last, low/s) replaces the first two facts; see ``pool_reports``.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 
@@ -301,4 +299,5 @@ def _upper_tail_bounds(trials: Ints, probability: Floats, least: Ints) -> Floats
     for ratio in ratios[-2::-1]:
         total = 1 + ratio * total
     tail = np.where(series, np.minimum(first * total, 1.0), 1.0)
-    return np.where(least <= 0, 1.0, np.where(possible, tail, 0.0))
+    bounds: Floats = np.where(least <= 0, 1.0, np.where(possible, tail, 0.0))
+    return bounds

@@ -7,8 +7,6 @@ erfcx(x) = e^(x^2) erfc(x). Since t^2 - s^2 = 2 eps, the second term equals the 
 erfcx(t/sqrt(2)) / erfcx(-s/sqrt(2)). Epsilon is found by bisection, which returns the upper end of its interval.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -15,8 +15,6 @@ We avoid dp-accounting here, because its series for fractional orders can fail t
 in a loop and stops at order 1024, so it cannot prove a very small epsilon.
 """
 
-from __future__ import annotations
-
 import math
 from functools import lru_cache
 

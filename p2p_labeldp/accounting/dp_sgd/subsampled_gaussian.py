@@ -9,8 +9,6 @@ The privacy loss distribution (PLD) rounds losses up to a grid, so it gives an u
 (RDP) gives an older bound for add or remove. It is looser, unless epsilon is so small that the grid matters.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

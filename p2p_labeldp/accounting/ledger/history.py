@@ -1,13 +1,10 @@
 """Records which label was in which releases, and finds the labels that can have the largest privacy loss."""
 
-from __future__ import annotations
-
 import operator
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, reduce
-from typing import TypeAlias
 
 import msgspec
 
@@ -19,10 +16,10 @@ from p2p_labeldp.accounting.ledger.worst_label import Option
 from p2p_labeldp.accounting.ranges import usual_delta
 from p2p_labeldp.errors import UnsupportedComposition
 
-AnyRelease: TypeAlias = LabelRounds | MaskedSums | NoisySteps | PureRelease | UpdateRounds
-Subset: TypeAlias = tuple[int, ...]
+AnyRelease = LabelRounds | MaskedSums | NoisySteps | PureRelease | UpdateRounds
+type Subset = tuple[int, ...]
 """Indices of releases in a history."""
-Period: TypeAlias = tuple[Subset, ...]
+Period = tuple[Subset, ...]
 """Releases between which it is known who shares a label: each label is in the releases of at most one subset."""
 
 

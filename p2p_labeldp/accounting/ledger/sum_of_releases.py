@@ -11,7 +11,7 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 from functools import lru_cache, reduce
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ledger.privacy_profile import CONVOLUTION_ERROR
@@ -27,7 +27,6 @@ LEAST_DELTA = 1e-12
 
 Counts = Mapping[Release, int]
 """Number of independent releases of each kind."""
-AnyRelease = TypeVar("AnyRelease", bound=Release)
 
 
 def epsilon(releases: Counts, view: str, delta: float) -> float:
@@ -85,7 +84,7 @@ def _cached_loss_distribution(release: Release, view: str) -> PrivacyLossDistrib
     return release.losses(view)
 
 
-def kinds(releases: Sequence[AnyRelease]) -> list[AnyRelease]:
+def kinds[AnyRelease: Release](releases: Sequence[AnyRelease]) -> list[AnyRelease]:
     """Replaces releases that differ only in their clusters by one that bounds them all. Keeps length and order."""
     distinct: list[AnyRelease] = []
     indices = []

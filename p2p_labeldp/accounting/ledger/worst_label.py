@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -31,7 +31,7 @@ from p2p_labeldp.accounting.ledger.releases import LEARNER, Release
 if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
-Option: TypeAlias = frozenset[tuple[Release, int]]
+type Option = frozenset[tuple[Release, int]]
 """The kinds of releases that contain one label, each with its number."""
 MOST_COMBINATIONS = 16
 """Largest number of combinations that are listed. Each costs a convolution."""

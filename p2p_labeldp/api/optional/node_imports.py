@@ -24,7 +24,7 @@ from enum import Enum
 from numbers import Number
 from pathlib import PurePath
 from types import BuiltinMethodType, CodeType, FunctionType, MethodType, ModuleType
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import msgspec
 import numpy as np
@@ -32,8 +32,8 @@ import numpy as np
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.nodes.node import Node
 
-_Generator: TypeAlias = random.Random | np.random.RandomState | np.random.Generator | np.random.BitGenerator
-_RandomSource: TypeAlias = random.Random | np.random.BitGenerator | np.random.SeedSequence
+_Generator = random.Random | np.random.RandomState | np.random.Generator | np.random.BitGenerator
+_RandomSource = random.Random | np.random.BitGenerator | np.random.SeedSequence
 _SPAWNS_OF_A_NODE = 1 << 18  # of a global seed sequence, whose counter of 32 bits then has room for 16,384 nodes
 _IMMUTABLE = (type(None), Number, np.generic, str, bytes, tuple, frozenset, range, Enum, PurePath, type, FunctionType)
 _ABSENT = object()

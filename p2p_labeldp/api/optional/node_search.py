@@ -1,13 +1,11 @@
 """``search_faults``: deterministic simulation of a user's nodes with fault injection. It shrinks failing cases."""
 
-from __future__ import annotations
-
 import copy
 import reprlib
 import traceback
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
@@ -19,8 +17,8 @@ from p2p_labeldp.optional.nodes.virtual_nodes import DRAWN_FAULTS
 from p2p_labeldp.randomness import MAX_SEED, Stream, node_generator
 from p2p_labeldp.user_io.plain_values import plain_arguments
 
-Faults: TypeAlias = list[dict[str, Any]]
-_Trial: TypeAlias = Callable[[int, Faults], object]
+type Faults = list[dict[str, Any]]
+type _Trial = Callable[[int, Faults], object]
 
 # Removing a fault changes the timing of all that follows. A failure that needs luck can therefore seem to need dozens
 # of faults, while another seed shows the same failure with two. So a long list makes the search look at further seeds.

@@ -1,7 +1,5 @@
 """``run_nodes`` and ``serve_node``: a user's own protocol on the networks that the label protocol uses."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import reprlib

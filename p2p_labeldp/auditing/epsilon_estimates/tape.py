@@ -1,7 +1,5 @@
 """Records the random draws of a mechanism, so that it can run again with other labels or with a few other draws."""
 
-from __future__ import annotations
-
 import copy
 import functools
 from typing import Any

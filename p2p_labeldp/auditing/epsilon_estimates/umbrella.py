@@ -15,8 +15,6 @@ If only a part of the roster is in the pool, the mechanism gets the labels of th
 score of ``pools`` then takes the place of the number of reports with one label.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

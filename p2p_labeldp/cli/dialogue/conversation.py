@@ -72,7 +72,7 @@ def run_dialogue(terminal: Terminal, *, address: str | None, tls_authority: str 
     except DialogueDeclined:
         terminal.say("Stopped. Nothing was sent.")
         return Exit.REFUSED.value
-    except (KeyboardInterrupt, EOFError):
+    except KeyboardInterrupt, EOFError:
         terminal.show()
         terminal.say("Stopped. Run `p2p-labeldp peer` to start again.")
         return INTERRUPTED

@@ -1,7 +1,5 @@
 """Runs the person's peer in the round that they were shown, and tells them how it goes."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 

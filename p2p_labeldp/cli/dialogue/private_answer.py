@@ -91,7 +91,7 @@ def _about_ally(manifest: Manifest) -> str:
         return unlimited
     try:
         flip = plan_for(size, manifest, rule=Rule.MALICIOUS).flip_probability
-    except (ConfigurationError, PrivacyError):  # no group of this size meets the target
+    except ConfigurationError, PrivacyError:  # no group of this size meets the target
         return unlimited
     epsilon = local_epsilon(flip, len(manifest.classes))
     return (
@@ -125,7 +125,7 @@ def assign_keys(classes: Sequence[str]) -> list[str]:
     if all(own_numbers) and len(set(own_numbers)) == len(classes):
         return own_numbers
     places = [str(place) for place in range(1, len(classes) + 1)]
-    if all(map(_matches_position, classes, places)):
+    if all(map(_matches_position, classes, places, strict=True)):
         return places
     return _free_letters(classes)
 

@@ -4,8 +4,6 @@ The person pastes text that the organiser has written. Its further lines must no
 shell when the program ends. So pending input is discarded before each prompt, and at the end.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import sys

@@ -1,7 +1,5 @@
 """``admit``: adds a site to the site list of a study, or removes one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

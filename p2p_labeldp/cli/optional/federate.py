@@ -1,7 +1,5 @@
 """``federate``: trains a model in rounds of private updates. ``usage/federate.py`` has its options."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import nullcontext
 from functools import partial

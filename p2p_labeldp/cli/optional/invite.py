@@ -1,7 +1,5 @@
 """``invite``: signs the invitation to a study."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

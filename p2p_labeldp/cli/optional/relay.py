@@ -1,7 +1,5 @@
 """``relay``: runs a relay of a study."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

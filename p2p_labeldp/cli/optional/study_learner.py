@@ -1,7 +1,5 @@
 """``learner INVITATION``: runs the learner of a study."""
 
-from __future__ import annotations
-
 import hashlib
 import ssl
 from collections.abc import Collection

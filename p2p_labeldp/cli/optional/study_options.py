@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from p2p_labeldp.optional.sites.study import Service
 
 SUFFIX = INVITATION_SUFFIX
-InvitationFile: TypeAlias = Annotated[str, typer.Argument(metavar="INVITATION", help="File that `invite` wrote.")]
-KeyFile: TypeAlias = Annotated[str, typer.Option("--key", metavar="FILE", help="Key file, made by keygen.")]
+InvitationFile = Annotated[str, typer.Argument(metavar="INVITATION", help="File that `invite` wrote.")]
+KeyFile = Annotated[str, typer.Option("--key", metavar="FILE", help="Key file, made by keygen.")]
 
 
 def listener(

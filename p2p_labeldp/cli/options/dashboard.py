@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -23,7 +23,7 @@ OPTION = "--dashboard"
 ANYWHERE = "anywhere"
 """Value of ``--dashboard`` without an address: the default port of the loopback, or a free port if it is in use."""
 
-DashboardPlace: TypeAlias = Annotated[
+DashboardPlace = Annotated[
     str | None,
     typer.Option(
         OPTION,

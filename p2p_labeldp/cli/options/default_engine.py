@@ -8,7 +8,7 @@ engine that the user has named is never replaced.
 import math
 from collections.abc import Callable
 from dataclasses import replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.config import Config, unused_keys
@@ -23,8 +23,6 @@ from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.mechanism_guarantees import RUN_BY_PEERS
 from p2p_labeldp.runtime.processes import machine_limits
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
-
-T = TypeVar("T")
 
 # Memory of a peer on the virtual engine, with a reserve. Against a malicious learner it calls its whole cluster.
 _VIRTUAL_PEER_BYTES = 300_000
@@ -85,7 +83,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
     return EngineChoice(engine, config, note)
 
 
-def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject) -> tuple[T, str]:
+def run_or_fall_back[T](run: Callable[..., T], engine: str, source: Subject) -> tuple[T, str]:
     """Calls ``run`` with the engine, or else with ``population``. Returns its result and the engine that gave it.
 
     Some limits of real peers, such as the size of a masked sum, show only when the clusters are known. That is still

@@ -8,7 +8,7 @@ import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, NoReturn, TypeAlias
+from typing import TYPE_CHECKING, Annotated, NoReturn
 
 import typer
 
@@ -23,14 +23,14 @@ AFTER_A_FAULT = "An unfinished round is kept: repair the fault, and run this com
 END = "end"  # the word that an operator types to end a round
 _SYSTEM_FAULTS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)
 
-ExitStatus: TypeAlias = Annotated[
+ExitStatus = Annotated[
     bool,
     typer.Option(
         "--exit-status/--no-exit-status",
         help="Say by the exit status how the round went, or exit with 0 unless there is an error.",
     ),
 ]
-EndCommand: TypeAlias = Annotated[
+EndCommand = Annotated[
     str | None,
     typer.Option(
         "--end-command",
@@ -39,7 +39,7 @@ EndCommand: TypeAlias = Annotated[
     ),
 ]
 
-Once: TypeAlias = Annotated[
+Once = Annotated[
     bool,
     typer.Option(
         "--once",
@@ -117,7 +117,7 @@ def end_if_saved(
     try:
         stated = content.from_file((Path(out) / content.NAME).read_bytes())
         own = stated.signer() == learner and (Path(out) / "result.json").exists()
-    except (OSError, LabelDPError):
+    except OSError, LabelDPError:
         return
     if own and stored_round(store) in (None, stated.statement.round):
         store.forget()  # the learner can have been stopped before it erased the round

@@ -1,21 +1,17 @@
 """Connects a command's dataclass of options with Typer, which needs a function with one parameter for each option."""
 
-from __future__ import annotations
-
 import inspect
 import typing
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import MISSING, dataclass, field, fields, is_dataclass
 from importlib import import_module
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli.help_layout import Layout
 from p2p_labeldp.cli.options import repeated
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -92,14 +88,14 @@ def parameters_of(group: type) -> Iterator[inspect.Parameter]:
             yield from parameters_of(annotation)
 
 
-def with_parameters(function: Callable[..., T], parameters: list[inspect.Parameter]) -> Callable[..., T]:
+def with_parameters[T](function: Callable[..., T], parameters: list[inspect.Parameter]) -> Callable[..., T]:
     """Makes a function that takes any arguments show these parameters to Typer and to ``inspect``."""
     vars(function)["__signature__"] = inspect.Signature(parameters)
     function.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}
     return function
 
 
-def _filled(group: type[T], values: Mapping[str, Any]) -> T:
+def _filled[T](group: type[T], values: Mapping[str, Any]) -> T:
     """Creates a dataclass of options, and the groups in it, from the values of all options."""
     own = {}
     for name, annotation in typing.get_type_hints(group).items():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass, make_dataclass
-from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -32,7 +32,7 @@ def group_of(limits: Iterable[LimitDeclaration]) -> Any:
     return make_dataclass("LimitOptions", options, frozen=True, slots=True, kw_only=True)
 
 
-EnrolmentKey: TypeAlias = Annotated[
+EnrolmentKey = Annotated[
     str | None,
     typer.Option(
         "--enrolment-key",
@@ -40,7 +40,7 @@ EnrolmentKey: TypeAlias = Annotated[
         help="Take part only in rounds that require enrolments by this key. Default: only rounds without enrolments.",
     ),
 ]
-TrustLearner: TypeAlias = Annotated[bool, _option("trust_learner")]
+TrustLearner = Annotated[bool, _option("trust_learner")]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

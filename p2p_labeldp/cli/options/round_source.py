@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Protocol, TypeAlias, cast
+from typing import TYPE_CHECKING, Annotated, Any, Protocol, cast
 
 import msgspec
 import typer
@@ -35,24 +35,22 @@ if TYPE_CHECKING:
     from p2p_labeldp.experiment.real_round.public_round import PublicRound
     from p2p_labeldp.network.store import Store
 
-_Say: TypeAlias = Callable[[str], None]
-Plan: TypeAlias = "Config | PublicPlan"
-LearnerState: TypeAlias = Annotated[
+type _Say = Callable[[str], None]
+type Plan = Config | PublicPlan
+LearnerState = Annotated[
     str | None,
     typer.Option(
         metavar="FILE",
         help="State file from which a restarted learner resumes its round. Default: KEY.state next to the key.",
     ),
 ]
-Used: TypeAlias = Annotated[
+Used = Annotated[
     str | None,
     typer.Option(
         metavar="FILE", help="File that records which state file belongs to the key. Default: KEY.used next to the key."
     ),
 ]
-NewState: TypeAlias = Annotated[
-    bool, typer.Option("--new-state", help="Create a new state file if the key's old one is lost.")
-]
+NewState = Annotated[bool, typer.Option("--new-state", help="Create a new state file if the key's old one is lost.")]
 DEFAULT = "by-hand"
 """The configuration of a learner whose command names none."""
 _NEEDS_TABLE = (

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -15,17 +15,15 @@ if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.tls import Tls
 
 TLS_OPTIONS = "--tls-certificate --tls-key --tls-authority"
-TlsCertificate: TypeAlias = Annotated[
+TlsCertificate = Annotated[
     str | None,
     typer.Option("--tls-certificate", metavar="FILE", help="Use TLS. This computer's certificate, PEM."),
 ]
-TlsKey: TypeAlias = Annotated[
-    str | None, typer.Option("--tls-key", metavar="FILE", help="The certificate's private key, PEM.")
-]
-TlsAuthority: TypeAlias = Annotated[
+TlsKey = Annotated[str | None, typer.Option("--tls-key", metavar="FILE", help="The certificate's private key, PEM.")]
+TlsAuthority = Annotated[
     str | None, typer.Option("--tls-authority", metavar="FILE", help="Certificate authority of the other parties, PEM.")
 ]
-Bind: TypeAlias = Annotated[
+Bind = Annotated[
     str | None,
     typer.Option(
         "--bind",

@@ -1,7 +1,5 @@
 """Chooses the number of shards of a deployment if ``--shards`` is not given, and checks it against the platform."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -12,15 +12,15 @@ import logging
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 if TYPE_CHECKING:
     from p2p_labeldp.events import Event
 
-LogJson: TypeAlias = Annotated[bool, typer.Option("--log-json", help="Write the log to stderr as JSON lines.")]
-OperatorPlace: TypeAlias = Annotated[
+LogJson = Annotated[bool, typer.Option("--log-json", help="Write the log to stderr as JSON lines.")]
+OperatorPlace = Annotated[
     str | None,
     typer.Option(
         "--operator",

@@ -2,7 +2,7 @@
 
 import re
 from dataclasses import dataclass
-from typing import Annotated, Any, TypeAlias
+from typing import Annotated, Any
 
 import typer
 
@@ -62,10 +62,10 @@ Examples:
 """
 
 
-Peers: TypeAlias = Annotated[
+Peers = Annotated[
     int | None, typer.Option(metavar="N", help="Number of peers, one example each. Default: all training rows.")
 ]
-Shards: TypeAlias = Annotated[
+Shards = Annotated[
     int | None,
     typer.Option(
         metavar="M",
@@ -73,18 +73,18 @@ Shards: TypeAlias = Annotated[
         " round or their Kubernetes Secrets need it; with --peers, one each if so many can run without a warning.",
     ),
 ]
-Out: TypeAlias = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]
-Examples: TypeAlias = Annotated[
+Out = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]
+Examples = Annotated[
     str | None,
     typer.Option(
         metavar="DIR",
         help="Directory with 0.json, 1.json, ... as `peer` reads them. Default: rows of the data set, for a trial.",
     ),
 ]
-Image: TypeAlias = Annotated[
+Image = Annotated[
     str, typer.Option(metavar="IMAGE", help="Image of the containers. Compose builds one only if this is not given.")
 ]
-ShardImage: TypeAlias = Annotated[
+ShardImage = Annotated[
     str | None,
     typer.Option(
         metavar="IMAGE",

@@ -4,8 +4,6 @@ All have the same epsilon, but it holds against different adversaries. The setti
 user's labels: they were chosen on the bundled data sets.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -4,8 +4,6 @@ The rows, the clusters and the model without privacy do not depend on epsilon, s
 scores at each epsilon are still those of a trial that has only this epsilon.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from collections.abc import Callable, Sequence

@@ -3,8 +3,6 @@
 Each trial has its own held-out rows and random choices.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Data sets that come with scikit-learn, and synthetic rows. None has a published split."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache, partial

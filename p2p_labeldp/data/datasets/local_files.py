@@ -70,7 +70,7 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> FoundFile:
         return FoundFile(file=file, path=None, state=FileState.MISSING, content=b"", detail=detail)
     try:
         content = read(path, most=file.size + 1)
-    except (EOFError, zlib.error):
+    except EOFError, zlib.error:
         content = b""
     except OSError as exc:  # gzip also raises an OSError, without an errno, if the file is not gzipped
         raise ConfigurationError(f"{str(path)!r} can't be read: {exc.strerror or exc}", field="data.name") from exc
@@ -137,7 +137,7 @@ def _fault_of(path: Path, file: DataFile) -> str:
     """Returns why a file does not have the published content; empty if it has."""
     try:
         content = read(path, most=file.size + 1)
-    except (EOFError, zlib.error):
+    except EOFError, zlib.error:
         return "is truncated or damaged"
     except gzip.BadGzipFile:
         return "is not a valid gzip file, but perhaps an error page"

@@ -1,7 +1,5 @@
 """Splits a data set into one training row per peer and held-out rows for measuring the model."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from pathlib import Path

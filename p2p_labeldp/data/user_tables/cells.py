@@ -4,8 +4,6 @@ A table repeats its texts: half a million rows may hold two sexes and ninety age
 made once, and each row looks it up.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections import defaultdict

@@ -12,7 +12,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from pathlib import Path
-from typing import TypeAlias
 
 import numpy as np
 import numpy.typing as npt
@@ -28,8 +27,8 @@ from p2p_labeldp.data.user_tables.table import MIN_ROWS
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import decoding
 
-_Positions: TypeAlias = npt.NDArray[np.int64]
-Words: TypeAlias = Callable[[int], npt.NDArray[np.uint64]]
+type _Positions = npt.NDArray[np.int64]
+type Words = Callable[[int], npt.NDArray[np.uint64]]
 """Returns a random 64-bit word for each of so many positions. The rows with the smallest words are held out."""
 
 

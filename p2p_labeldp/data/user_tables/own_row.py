@@ -9,8 +9,6 @@ value that does not fit counts as unknown, and it lists such values. Its caller 
 peer whose values are private must go on, because the learner has chosen the columns and could test values with them.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -73,7 +71,7 @@ class Value:
         """Reads a string, a number, a boolean, a date, or any of the ways to say that a value is missing."""
         try:
             found = math.nan if _has_several(given) else float(given)
-        except (TypeError, ValueError, OverflowError):
+        except TypeError, ValueError, OverflowError:
             found = math.nan
         is_typed = isinstance(given, Real | Decimal) and not isinstance(given, bool) and math.isfinite(found)
         return cls(cleaned(cell_text(given)), found if math.isfinite(found) else None, is_typed)

@@ -26,7 +26,7 @@ class Habits:
     person: str
 
     @classmethod
-    def of(cls, columns: Iterable[ColumnReading], numbers: Iterable[str]) -> "Habits":
+    def of(cls, columns: Iterable[ColumnReading], numbers: Iterable[str]) -> Habits:
         """``numbers`` are the texts that the person has given for columns of numbers."""
         has_commas = any(isinstance(column, NumberColumn) and column.decimal == "," for column in columns)
         shown = evident_signs(Cells.of([text]) for text in numbers)

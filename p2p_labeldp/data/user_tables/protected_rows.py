@@ -5,8 +5,6 @@ and what cannot be read gets a fixed value: a number counts as missing, an unkno
 an unknown choice is ignored, and an unknown or empty label counts as the most frequent class of the unprotected rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 

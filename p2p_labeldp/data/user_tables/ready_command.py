@@ -1,7 +1,5 @@
 """Builds the ``run`` command that ``look`` suggests, with options that answer its questions about the table."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

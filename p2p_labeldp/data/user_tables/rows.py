@@ -1,7 +1,5 @@
 """A table as its file holds it: names of columns, and cells of text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 

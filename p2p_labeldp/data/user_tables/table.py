@@ -1,7 +1,5 @@
 """Reads a user's whole table: features, labels and notes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -8,8 +8,6 @@ A header often cannot show whether an encoding fits. So ``--encoding`` is always
 public one must be UTF-8.
 """
 
-from __future__ import annotations
-
 import csv
 import os
 import zipfile

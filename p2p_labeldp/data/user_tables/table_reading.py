@@ -6,8 +6,6 @@ Training and scoring use the same record and the same examination of numbers, so
     rows = reading.apply(user_tables.read("new.csv"))
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """A user's table once it has been read, and its split into training rows and held-out rows."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

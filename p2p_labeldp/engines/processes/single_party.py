@@ -10,8 +10,6 @@ as one JSON object per line. Both listen on all addresses of their host.
 The round is the same as with any other engine and the same seed. It has no privacy.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Runs one round as the learner of independently operated peers, and saves its result."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import tempfile

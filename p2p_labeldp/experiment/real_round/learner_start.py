@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import msgspec
 
@@ -35,7 +35,6 @@ from p2p_labeldp.user_io.wording import counted
 
 _Say = Callable[[str], None]
 _Labels = Config | PublicRound  # the plan of a round of labels
-_Plan = TypeVar("_Plan", bound=Any)  # that, or the plan of private updates, which this layer cannot import
 
 
 class RoundSource(Protocol):
@@ -70,7 +69,7 @@ def stored_round_of(setup: LearnerSetup) -> SignedRound | None:
 
 
 @contextmanager
-def with_signed_columns(source: RoundSource, planned: _Plan, signed: SignedRound | None) -> Iterator[_Plan]:
+def with_signed_columns[Plan: Any](source: RoundSource, planned: Plan, signed: SignedRound | None) -> Iterator[Plan]:
     """Yields the plan with the columns of the ``signed`` round. The block reads its table in the same way."""
     found = None if signed is None else signed_columns.find_reading(signed, planned, source.plan)
     if found is None:

@@ -3,8 +3,6 @@
 A learner fits it to a table of public features, or reads it from a file that the owner of a labelled table wrote.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace

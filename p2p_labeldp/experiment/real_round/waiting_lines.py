@@ -5,8 +5,6 @@ that ends it only if no cluster can report any more without missing members. In 
 back comes first.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -10,8 +10,6 @@
 | any other mechanism | the labels that it releases | none |
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable

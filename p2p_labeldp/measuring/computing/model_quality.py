@@ -4,8 +4,6 @@ A single round says little, because its result depends on which rows were held o
 several rounds are run, each with a seed of its own. Their spread gives the interval, as in ``compare``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from statistics import fmean
 from typing import Any

@@ -4,8 +4,6 @@ Upper bounds come from ``accounting``, the lower bound and the estimate from ``a
 Each size has its own round numbers or seeds, so sizes share no random choices.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import itertools
 import math

@@ -4,8 +4,6 @@ Real rounds run the malicious rule, so an audit should test that rule. But under
 the cost of a cluster grows with the square of its size. Large clusters therefore run the curious rule by default.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The settings of a measurement: their checks, and what follows from them for each cluster size."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass, field
 

@@ -43,7 +43,7 @@ def _replaced_records(table: Path, records: Sequence[dict[str, Any]]) -> list[di
     try:
         with table.open(encoding="utf-8-sig", errors="replace", newline="") as file:
             earlier = list(csv.DictReader(file))
-    except (OSError, csv.Error):
+    except OSError, csv.Error:
         return []
     kept = {_settings_of(record) for record in records}
     return [record for record in earlier if _settings_of(record) not in kept]

@@ -5,8 +5,6 @@ them, and this version may read the same file differently, because it corrects m
 tries the earlier readings until one has the stored hash, and warns about what is wrong with it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from contextlib import suppress

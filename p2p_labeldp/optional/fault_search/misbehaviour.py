@@ -17,8 +17,6 @@ A malicious learner signs wrong receipts (``false_receipts``), halves the flip p
 (``weak_roster``), or leaves a member out of them (``short_roster``). The module ``splitting`` has its other attacks.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from functools import partial

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 import msgspec
 
@@ -26,8 +25,6 @@ from p2p_labeldp.optional.fault_search.visit_run import VisitScenarioRun
 from p2p_labeldp.runtime.virtual.faults import AnyFault
 
 SCENARIOS_A_TASK = 50  # on Dask; about a second of work
-
-Drawn = TypeVar("Drawn", bound=Scenario | StudyScenario)
 
 
 class Failure(msgspec.Struct, frozen=True, kw_only=True):
@@ -119,7 +116,7 @@ def play(drawn: Scenario | StudyScenario) -> ScenarioResult:
     return run(drawn).verdict()
 
 
-def only(drawn: Drawn, places: Iterable[int]) -> Drawn:
+def only[Drawn: Scenario | StudyScenario](drawn: Drawn, places: Iterable[int]) -> Drawn:
     """Returns the scenario with only the faults at ``places``. A wrong index raises ``ConfigurationError``."""
     indices = sorted(set(places))
     if indices and not 0 <= indices[0] <= indices[-1] < len(drawn.faults):

@@ -5,8 +5,6 @@ a node has only the few names that its docstring lists. Its author can then call
 ``send`` without breaking the host.
 """
 
-from __future__ import annotations
-
 import inspect
 import math
 import random

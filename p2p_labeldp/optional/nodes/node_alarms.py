@@ -7,9 +7,8 @@ node may set an alarm for each of 10,000 jobs, so its alarms are in a heap, and 
 import heapq
 import math
 from collections.abc import Callable
-from typing import TypeAlias
 
-Handler: TypeAlias = Callable[[float], object]
+type Handler = Callable[[float], object]
 
 
 class Alarms:

@@ -9,8 +9,6 @@ The bytes come from other parties. So the shape is compared with their length be
 is no type whose elements are Python objects.
 """
 
-from __future__ import annotations
-
 import math
 import struct
 from typing import Any

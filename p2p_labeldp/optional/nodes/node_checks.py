@@ -13,6 +13,7 @@ from typing import Any, get_args
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.nodes.node_codec import NodeCodec
 from p2p_labeldp.runtime.codec import Done, Message, Refusal
+from p2p_labeldp.user_io.signatures import signature
 
 _MIN_SIMILARITY = (
     0.75  # of two names, from which one counts as a misspelling of the other; "start" and "on_start" have 0.77
@@ -101,7 +102,7 @@ class Callback:
     def _why_parameters_differ(self, function: Callable[..., object]) -> str | None:
         is_method = isinstance(function, MethodType) and isinstance(function.__func__, FunctionType)
         try:
-            inspect.signature(function, follow_wrapped=False).bind(*self._parameters)
+            signature(function, follow_wrapped=False).bind(*self._parameters)
         except ValueError:  # it has no signature: a built-in function, or a method without any parameter
             if not is_method:
                 return None

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import Any, TypeAlias
+from typing import Any
 
 from p2p_labeldp.config.conditions import Conditions
 from p2p_labeldp.engines.link_faults import faults_of
@@ -19,7 +19,7 @@ from p2p_labeldp.runtime.codec import Message
 from p2p_labeldp.runtime.virtual.faults import Down, Duplication, NodeFault, Stop
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
-Watch: TypeAlias = Callable[[Mapping[int, Any], float], object]
+type Watch = Callable[[Mapping[int, Any], float], object]
 
 NETWORK, LEAVING, DRAWN_FAULTS = range(3)  # the generators of a seed in ``Stream.FAULTS``
 _YOUNG_OBJECTS_A_NODE = 20

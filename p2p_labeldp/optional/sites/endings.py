@@ -1,13 +1,12 @@
 """How a study ends for a site or the learner: exit status and last line."""
 
 from collections.abc import Callable
-from typing import TypeAlias
 
 import msgspec
 
 from p2p_labeldp.network.exits import Exit
 
-Say: TypeAlias = Callable[[str], None]
+type Say = Callable[[str], None]
 """Shows a line to the user. The line can contain text of other parties."""
 
 

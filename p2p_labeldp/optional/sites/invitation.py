@@ -14,7 +14,7 @@ import reprlib
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, Any, Literal, TypeVar
+from typing import Annotated, Any, Literal
 
 import msgspec
 import numpy as np
@@ -39,7 +39,6 @@ FIELD = "INVITATION"
 _LEAST_FLIP = "\n# least flip probability, if all sites accept it: "
 _SIGNATURE = '\nsignature = "'
 
-T = TypeVar("T")
 HexId = Annotated[str, Meta(pattern=r"\A[0-9a-f]{64}\Z")]
 
 
@@ -206,7 +205,7 @@ def _toml(text: str) -> dict[str, Any]:
         raise ConfigurationError(f"the file is not valid TOML: {exc}", field="study") from exc
 
 
-def _convert_section(tree: Any, kind: type[T]) -> T:
+def _convert_section[T](tree: Any, kind: type[T]) -> T:
     try:
         return msgspec.convert(tree, kind)
     except msgspec.ValidationError as exc:

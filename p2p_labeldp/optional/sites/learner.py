@@ -1,7 +1,5 @@
 """The learner of a study: runs the lobby, and opens rounds until one has reports. It never calls a site."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import os

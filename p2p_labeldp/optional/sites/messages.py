@@ -20,7 +20,7 @@ which can have a sealed label in it, cannot be opened with keys that are stolen 
 """
 
 from functools import cache
-from typing import Annotated, Any, TypeAlias, TypeVar
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
@@ -171,11 +171,10 @@ class No(Record, frozen=True):
     why: Text
 
 
-Message: TypeAlias = (
+Message = (
     Apply | Find | Found | CurrentList | Hello | Status | InRound | Leave | Ping | Pong | Forward | Fetch
     | RelayedBatch | EncodedReply | No | HelloFlips
 )  # fmt: skip
-R = TypeVar("R", bound=Record)
 
 encode = msgspec.msgpack.encode
 
@@ -197,7 +196,7 @@ def decode(data: bytes) -> Message:
     return message
 
 
-def expect(data: bytes, kind: type[R]) -> R:
+def expect[R: Record](data: bytes, kind: type[R]) -> R:
     """Returns the reply in ``data``. Raises ``RemoteProtocolError`` unless it is of this kind."""
     reply = decode(data)
     if isinstance(reply, kind):
@@ -212,7 +211,7 @@ def sign(record: Record, keys: Keys) -> bytes:
     return keys.sign(f"sites {type(record).__name__}", encode(record))
 
 
-def verify(envelope: bytes, kind: type[R]) -> tuple[bytes, R]:
+def verify[R: Record](envelope: bytes, kind: type[R]) -> tuple[bytes, R]:
     """Returns the signer's id and the record, or raises ``RemoteProtocolError``."""
     signed = Keys.verify(f"sites {kind.__name__}", envelope)
     return signed.peer_id, decode_payload(signed.payload, _decoder(kind))

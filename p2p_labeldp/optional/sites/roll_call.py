@@ -10,8 +10,6 @@ So all members of a roster reach each other. If a member reached a site in the l
 the roll call is incomplete: the learner cannot leave a site out by dropping its answer.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -27,7 +27,6 @@ from p2p_labeldp.optional.sites.messages import (
     Fetch,
     Forward,
     Letter,
-    R,
     Record,
     RelayedBatch,
 )
@@ -74,7 +73,9 @@ class Routes:
         self._last_route: dict[bytes, ServiceClient | None] = {}
         self._nonces = NonceCache(relay.NONCES)
 
-    async def ask(self, site: bytes, message: Record, kind: type[R], *, timeout: float, anew: bool = False) -> R:
+    async def ask[R: Record](
+        self, site: bytes, message: Record, kind: type[R], *, timeout: float, anew: bool = False
+    ) -> R:
         """Returns the reply of a site, or raises one of ``FAILURES``.
 
         ``timeout`` (seconds) applies only to the direct route, because a relay reports an absent site itself. The route

@@ -1,27 +1,25 @@
 """Progress of a site or learner in a study, in one file that is replaced as a whole."""
 
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import durable_files
 
-S = TypeVar("S", bound=msgspec.Struct)
 
-
-def read(path: Path, new: S) -> S:
+def read[S: msgspec.Struct](path: Path, new: S) -> S:
     """Returns the value in the file, or ``new`` if there is no file."""
     try:
         return msgspec.json.decode(path.read_bytes(), type=type(new))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return new
     except ValueError as exc:
         raise ConfigurationError(f"{str(path)!r} is damaged: {exc}", field="--state") from exc
 
 
-class Saved(Generic[S]):
+class Saved[S: msgspec.Struct]:
     """A value that changes only after the change is on disk."""
 
     def __init__(self, path: Path, now: S) -> None:

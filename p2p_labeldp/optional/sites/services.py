@@ -14,7 +14,7 @@ from p2p_labeldp.errors import (
     TransportError,
 )
 from p2p_labeldp.optional.sites import messages
-from p2p_labeldp.optional.sites.messages import R, Record
+from p2p_labeldp.optional.sites.messages import Record
 from p2p_labeldp.optional.sites.study import Service
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http import connection_errors
@@ -56,7 +56,7 @@ class ServiceClient(HttpClient):
         self._keys = keys
         self._proxy_advice = proxies.advice_for(self._to.host, port=self._to.port, secure=service.secure)
 
-    async def ask(self, message: Record, kind: type[R], *, timeout: float = ANSWER_SECONDS) -> R:
+    async def ask[R: Record](self, message: Record, kind: type[R], *, timeout: float = ANSWER_SECONDS) -> R:
         """Sends a request and returns its reply, or raises one of ``FAILURES``."""
         body = messages.encode(message)
         try:

@@ -5,8 +5,6 @@ replaces or removes the earlier one. A party that passes the list on can withhol
 which neither extends the other prove that the coordinator has equivocated.
 """
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass
 from functools import cached_property

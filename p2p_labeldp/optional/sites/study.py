@@ -1,7 +1,5 @@
 """Description of a study, as its coordinator (the *office*) writes it in a TOML file."""
 
-from __future__ import annotations
-
 import ipaddress
 import math
 import reprlib

@@ -1,7 +1,5 @@
 """Reads the columns that a study asks for from a table. Error messages never contain a label."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from contextlib import suppress
@@ -155,7 +153,7 @@ def _disclosure_lines(
 ) -> list[str]:
     """Returns what the site's sent columns reveal, as notes and warnings. A site that ``is_new`` must have answered."""
     features = np.array([example.features for example in examples])
-    labels = np.array([example.label for example in examples])
+    labels = np.array([example.label for example in examples], dtype=np.uint8)
     sent = Features(source=sent_columns(rows, study), columns=list(features.T))
     kept = kept_by_name(choices, rows)
     of_columns = disclosure_warnings.in_table(rows, sent, label=check_column(study.label, rows, FIELD), kept=kept)

@@ -9,8 +9,6 @@ with another number of peers or another epsilon. Few public rows make this rough
 simulation cannot learn more than they show.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection
 

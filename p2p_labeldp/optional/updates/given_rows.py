@@ -81,7 +81,7 @@ def text_of(value: object) -> str:
 
 def _without_type(value: Any) -> Any:
     """Returns a whole float as an integer. In pandas, one missing value turns all integers of a column into floats."""
-    is_whole = isinstance(value, float | np.floating) and value.is_integer() and abs(float(value)) < 1e15
+    is_whole = isinstance(value, float | np.floating) and float(value).is_integer() and abs(float(value)) < 1e15
     return int(value) if is_whole else value
 
 
@@ -142,7 +142,7 @@ def numbers(given: Any, field: str) -> Floats:
         raise ConfigurationError(vector_advice.about_sparse(given), field=field)
     try:
         table = np.asarray(given, dtype=np.float64)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         problem = vector_advice.about_form(given) or "numbers are needed; give a data frame if some columns have text"
         raise ConfigurationError(problem, field=field) from None  # the cause would quote the cell
     if table.ndim != 2 or not table.shape[1]:

@@ -5,8 +5,6 @@ for updates before it contacts a learner, and cannot read any other manifest. So
 labels, which would send its features.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Iterator, Sequence
@@ -110,7 +108,7 @@ class UpdatePeer(PollingPeer):
             return ""
         try:
             opened = open_federation(manifest, keys=self.keys, learner=self.learner.peer_id)
-        except (ProtocolError, ConfigurationError):  # ``machine`` refuses it
+        except ProtocolError, ConfigurationError:  # ``machine`` refuses it
             return ""
         label_id = self.example.label_id
         offer = Offered(

@@ -4,11 +4,9 @@ Features are private in this pipeline, so nothing public may be computed from pr
 centre, scale or baseline. All of these come from held-out rows or from a public table, and are kept in ``PublicRows``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 import numpy as np
@@ -23,7 +21,7 @@ from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import plain_words
 
-Source: TypeAlias = Literal["held-out rows", "public rows"]
+Source = Literal["held-out rows", "public rows"]
 _INDICATOR_SCALE = 0.5
 """Scale of a feature that is 0 or 1: the largest standard deviation that it can have. With its own, the few rows of a
 rare category would be outliers."""

@@ -18,8 +18,6 @@ two differ if a mechanism's samples do not have the density that it states.
 Source: Bhowmick et al., arXiv 1812.00984, section 2. The adversaries are this project's.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ protected rows, and nothing that only the learner may know: no size of a cohort,
 duration. The local guarantee is the limit that holds for every peer, not the value that some peer reached.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 from dataclasses import asdict, dataclass

@@ -3,8 +3,6 @@
 Unlike a run, this examines the protected cells. So its findings are for the owner's screen, and are never saved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -5,8 +5,6 @@ kept because held-out rows are not protected: with a new one, every run would ex
 nobody else knows it, the held-out rows are a uniform sample even if the table is sorted by a protected column.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace

@@ -4,8 +4,6 @@ Protected rows go into the secret files of the shards and nowhere else. The lear
 and every note follow from the settings, the unprotected rows and the number of peers.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Sequence

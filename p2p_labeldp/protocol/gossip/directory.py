@@ -19,8 +19,6 @@ and A verifies the signature of its record. Peers send each other records only w
 list of all peers.
 """
 
-from __future__ import annotations
-
 import random
 from contextlib import suppress
 from typing import Annotated

@@ -30,7 +30,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import lru_cache
 from itertools import accumulate, filterfalse
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 import msgspec
 import numpy as np
@@ -64,11 +64,8 @@ class Sequenced(Protocol):
     def sequence(self) -> int: ...
 
 
-Content = TypeVar("Content", bound=Sequenced)
-
-
 @dataclass(frozen=True, slots=True)
-class Entry(Generic[Content]):
+class Entry[Content: Sequenced]:
     """A verified record: its signer, its bytes and its decoded content.
 
     ``name`` is a hash that identifies the record. ``word`` is the start of this hash as an integer, from which the
@@ -92,7 +89,7 @@ def short_id(envelope: bytes) -> bytes:
 
 
 @lru_cache(maxsize=2 * KEPT_VERIFICATIONS)
-def open_entry(
+def open_entry[Content: Sequenced](
     envelope: bytes, kind: str, decoder: msgspec.msgpack.Decoder[Content], verify: Callable[..., VerifiedEnvelope]
 ) -> Entry[Content]:
     """Verifies and decodes a record. Valid records are cached, so that all peers of a process share one copy.
@@ -157,7 +154,7 @@ def _compile_layout(count: int, width: int) -> struct.Struct:
     return struct.Struct(f"{SALTED_ID_BYTES}s{width - SALTED_ID_BYTES}x" * count)
 
 
-class GossipSet(Generic[Content]):
+class GossipSet[Content: Sequenced]:
     """Verified records of one cluster, at most one per signer.
 
     Args:

@@ -15,8 +15,6 @@ it has given up. It does not store whom the members have reached, because their 
 round with relaying (``mail_pool``).
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable, Iterator
 from typing import Any

@@ -31,8 +31,6 @@ Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy v
 Algorithm 2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

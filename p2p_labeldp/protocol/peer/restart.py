@@ -181,7 +181,7 @@ class LastRound:
     abandoned: Past | None = None
 
     @classmethod
-    def of(cls, past: Past | None, round_id: bytes, keys: KeyRing) -> "LastRound":
+    def of(cls, past: Past | None, round_id: bytes, keys: KeyRing) -> LastRound:
         """Compares a peer's last round, if it has one, with the offered round that has this id."""
         if past is None:
             return cls()

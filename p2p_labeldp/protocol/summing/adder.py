@@ -1,7 +1,5 @@
 """The learner's four steps of secure aggregation: what it sends to each member, and how it removes the masks."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 import msgspec

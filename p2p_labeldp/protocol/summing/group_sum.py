@@ -8,8 +8,6 @@ enough others have replied and nothing has happened for a while. Otherwise it wa
 sum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from itertools import pairwise

@@ -3,8 +3,6 @@
 A member is named by its *place*, its index in the roster.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass

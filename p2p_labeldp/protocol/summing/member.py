@@ -6,8 +6,6 @@ what two members tell each other through the learner, and is never revealed. The
 sender's true mask key, so the learner cannot replace a key.
 """
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Container, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Colours come from the page's style sheet, so the charts also suit dark mode and 
 description for screen readers. The canvas is ``WIDTH`` units wide.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

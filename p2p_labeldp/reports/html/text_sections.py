@@ -6,11 +6,11 @@ The dashboard's script builds its elements from this tree.
 
 from collections.abc import Iterable, Sequence
 from html import escape
-from typing import Any, TypeAlias
+from typing import Any
 
 from p2p_labeldp.reports.terminal.layout import Bullets, Commands, Marked, Part, TextSection, TextTable
 
-Element: TypeAlias = list[Any]
+type Element = list[Any]
 
 
 def tree_of(sections: Iterable[TextSection]) -> Element:

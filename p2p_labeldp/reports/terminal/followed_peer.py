@@ -8,7 +8,6 @@ label. So they are told only of a seeded run, whose seed shows all selections an
 """
 
 from collections.abc import Iterable, Iterator
-from typing import TypeVar
 
 from p2p_labeldp import events
 from p2p_labeldp.engines import table as engine_table
@@ -18,8 +17,6 @@ from p2p_labeldp.experiment import Run
 from p2p_labeldp.reports.losses import WHY_MISSING
 from p2p_labeldp.reports.terminal.layout import Bullets, TextSection
 from p2p_labeldp.user_io.wording import counted
-
-E = TypeVar("E", bound=Event)
 
 FOLLOWED = 0
 """Always the same peer, so that the choice depends neither on a label nor on how well its round went."""
@@ -117,7 +114,7 @@ class _Story:
         else:
             yield f"Its outcome is '{ended.outcome}'."
 
-    def _latest(self, kind: type[E]) -> E | None:
+    def _latest[E: Event](self, kind: type[E]) -> E | None:
         return next((event for event in reversed(self._own_events) if isinstance(event, kind)), None)
 
     def _signed_roster(self) -> events.Signed | None:

@@ -25,7 +25,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
 from importlib.util import find_spec
-from typing import IO, TYPE_CHECKING, TypeAlias
+from typing import IO, TYPE_CHECKING
 
 from p2p_labeldp.user_io.wording import printable, with_joiners
 
@@ -108,7 +108,7 @@ class Commands:
     numbered: bool = False
 
 
-Part: TypeAlias = str | Marked | Bullets | TextTable | Commands
+type Part = str | Marked | Bullets | TextTable | Commands
 
 
 @dataclass(frozen=True, slots=True)

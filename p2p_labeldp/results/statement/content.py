@@ -12,7 +12,7 @@ import math
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 import msgspec
 
@@ -32,7 +32,6 @@ NAME = "guarantee.json"
 KIND = "guarantee"
 MAX_BYTES = 64 << 20
 """Maximum size of the file: enough for the receipts' digests of a million peers."""
-_S = TypeVar("_S")
 
 
 class Engine(StrEnum):
@@ -215,7 +214,7 @@ def from_file(data: bytes) -> Stated:
     return Stated(statement=statement, public=public, signature=signature)
 
 
-def parsed(data: bytes, kind: type[_S], plain: Callable[[_S], Any]) -> tuple[_S, bytes | None, bytes | None]:
+def parsed[S](data: bytes, kind: type[S], plain: Callable[[S], Any]) -> tuple[S, bytes | None, bytes | None]:
     """Like ``from_file``, for a statement of any ``kind``, which ``plain`` converts to JSON values.
 
     Returns the statement, the key and the signature.

@@ -241,7 +241,7 @@ def _sums(statement: Statement, kept: Kept) -> Check:
     try:
         clusters = masked_rounds.of_clusters(result.groups, sums) if statement.has_groups else result.clusters
         drawn = {event.cluster: drawn_labels(event.counts, size=event.members, cluster=event.cluster) for event in sums}
-    except (LookupError, ValueError, ArithmeticError):
+    except LookupError, ValueError, ArithmeticError:
         return failed(name, "the events have impossible counts")
     if (result.sums, result.clusters) != ([list(event.counts) for event in sums], clusters):
         return failed(name, "result.json has other counts or clusters than the events")

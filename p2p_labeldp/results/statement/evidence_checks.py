@@ -5,8 +5,6 @@ digest of an encrypted report, which reveals nothing about its content. An *enve
 and the *statement* is the guarantee that the run saved in ``guarantee.json``.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from pathlib import Path
@@ -182,7 +180,7 @@ def _check_names(found: dict[int, OpenedRoster], happened: EventSummary, *, name
 
     for cluster, roster in found.items():
         names = happened.listed.get(cluster, [])
-        if len(names) != len(roster.members) or not all(map(fits, names, roster.members)):
+        if len(names) != len(roster.members) or not all(map(fits, names, roster.members, strict=True)):
             raise Contradiction(f"cluster {cluster}: the members in the events differ from the signed roster")
 
 

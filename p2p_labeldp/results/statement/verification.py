@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
@@ -34,14 +34,11 @@ class _Signed(Protocol):
     def claims_privacy(self) -> bool: ...
 
 
-_Statement = TypeVar("_Statement", bound=_Signed)
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Verification(Generic[_Statement]):
+class Verification[Stated: _Signed]:
     """A run's stated guarantee, and the results of all checks on it, in order."""
 
-    statement: _Statement
+    statement: Stated
     checks: list[Check]
 
     @property

@@ -194,7 +194,7 @@ def _usable_cores(root: Path) -> float:
 def _count_loopback_addresses() -> int:
     try:
         block = addresses.claim(1)
-    except (OSError, ConfigurationError):
+    except OSError, ConfigurationError:
         return 0
     with block.claim:
         return addresses.PEERS_PER_BLOCK if block.octet is not None else addresses.PORTS_IN_RANGE
@@ -207,7 +207,7 @@ def _clock_error() -> float | None:
     timex = ctypes.create_string_buffer(_TIMEX_BYTES)
     try:
         state = ctypes.CDLL(None).adjtimex(timex)
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return None
     if state in (-1, _TIME_ERROR):
         return None

@@ -5,8 +5,6 @@ such signals, so a spawned process has a pipe of its own, ``--orders=FD``, in wh
 reads it, and ends the process when the pipe ends. So the process does not outlive its launcher, even if it is busy.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Ends processes when their parent ends, even if the parent was killed."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import signal

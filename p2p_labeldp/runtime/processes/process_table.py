@@ -5,8 +5,6 @@ file, the table is followed by room for the traceback of each process, and by th
 forked round starts before the table is written: its processes wait for a lock on the file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import mmap

@@ -4,8 +4,6 @@ This module has all that does not depend on how they are started. ``forked_proce
 rest: how a process gets its peers, and how it is told to wake up or to stop.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import signal

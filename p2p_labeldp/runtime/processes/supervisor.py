@@ -5,15 +5,12 @@ all peers listen. Events of all processes come back through pipes, and ``local_r
 launcher waits for them. If the launcher ends, all other processes end too.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import TypeVar
 
 import msgspec
 
@@ -31,7 +28,6 @@ from p2p_labeldp.runtime.processes.spawned_processes import SpawnedProcesses
 if sys.platform != "win32":
     from p2p_labeldp.runtime.processes.forked_processes import ForkedProcesses
 
-T = TypeVar("T")
 OnEvent = Callable[[Event], None]
 _early: ContextVar[dict[tuple[str, str], Processes]] = ContextVar("processes that were started early")
 
@@ -141,7 +137,7 @@ def started_early(learner: str, zygote: str) -> Iterator[None]:
         run.stack.close()
 
 
-def handed_over(data: bytes, kind: type[T]) -> T:
+def handed_over[T](data: bytes, kind: type[T]) -> T:
     """Decodes the data that a learner process wrote when it ended. Raises ``TransportError`` if it is incomplete."""
     try:
         return msgspec.msgpack.decode(data, type=kind)

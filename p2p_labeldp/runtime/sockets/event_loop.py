@@ -1,7 +1,5 @@
 """Runs peers and learners on uvloop, which needs less CPU time for a request than asyncio's own event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging
@@ -10,11 +8,9 @@ import signal
 import socket
 import threading
 from collections.abc import Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from p2p_labeldp.runtime.sockets import listening
-
-T = TypeVar("T")
 
 _log = logging.getLogger(__name__)
 
@@ -37,7 +33,7 @@ def busy() -> asyncio.AbstractEventLoop:
     return Loop()
 
 
-def run(main: Coroutine[Any, Any, T]) -> T:
+def run[T](main: Coroutine[Any, Any, T]) -> T:
     """Runs ``main`` like ``asyncio.run``."""
     with asyncio.Runner(loop_factory=busy) as runner:
         runner.get_loop().set_exception_handler(Complaints())

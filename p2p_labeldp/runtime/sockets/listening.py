@@ -10,8 +10,6 @@ its own loop anyway. Therefore the running loop is patched when its first server
 not patched.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import socket

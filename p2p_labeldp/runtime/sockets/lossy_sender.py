@@ -97,7 +97,7 @@ class LossySender:
             reply = await self.client.post(
                 key, to, body, timeout=seconds_left, counted=counted, on_move=restart_timeout if on_move else None
             )
-        except (PeerUnreachable, RemoteProtocolError):  # as on the virtual network, a failure is delayed but not lost
+        except PeerUnreachable, RemoteProtocolError:  # as on the virtual network, a failure is delayed but not lost
             await self._wait_for_response(to, self._links.delay(to.peer_id, key.peer_id), deadline)
             raise
         await self._wait_for_response(to, self._draw_delay(to.peer_id, key.peer_id), deadline)

@@ -15,14 +15,12 @@ import heapq
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     import asyncio
 
-    Numbers: TypeAlias = memoryview[float]
-else:
-    Numbers = memoryview  # it takes a subscript only from Python 3.14 on
+type Numbers = memoryview[float]
 
 NOW, EPOCH, PEERS = range(3)  # columns of the head
 DUE, CHANGES, WAKINGS = range(3)  # columns of a row

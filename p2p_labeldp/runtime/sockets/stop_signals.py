@@ -12,15 +12,11 @@ SIGUSR1, because a window that is closed sends the same signal.
 The handlers are those of ``signal``, because asyncio has none on Windows.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Awaitable, Callable
 from types import FrameType
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 _SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGBREAK", "SIGUSR1") if hasattr(signal, name)]
 
@@ -62,7 +58,7 @@ class Stopping:
             self._event.set()
         return self._event
 
-    async def around(self, work: Callable[[asyncio.Event], Awaitable[T]]) -> T | None:
+    async def around[T](self, work: Callable[[asyncio.Event], Awaitable[T]]) -> T | None:
         """Returns the result of ``work(stopped)``. SIGUSR1 sets ``stopped``, which ends the round.
 
         Any other signal cancels the work, and the result is None.
@@ -88,7 +84,7 @@ class Stopping:
             self._loop.call_soon_threadsafe(self._event.set)  # also wakes the loop
 
 
-async def first_of(work: Awaitable[T], *others: Awaitable[object]) -> T | None:
+async def first_of[T](work: Awaitable[T], *others: Awaitable[object]) -> T | None:
     """Returns the result of ``work``, or None if an awaitable in ``others`` ends first. If the first awaitable to end
     fails, its exception is raised. The unfinished awaitables are cancelled."""
     main = asyncio.ensure_future(work)

@@ -80,7 +80,7 @@ def load_client_only(authority: str | None) -> Tls:
 def create_system_context() -> ssl.SSLContext:
     """Returns a context that verifies the host name, and trusts the system's CAs or those in ``SSL_CERT_FILE``.
 
-    Python 3.13 also demands extensions that a CA certificate made by plain ``openssl req -x509`` lacks. They are not
+    Python also demands extensions that a CA certificate made by plain ``openssl req -x509`` lacks. They are not
     demanded here, so that all parties accept the same certificates.
     """
     context = _create_keychain_context() or ssl.create_default_context()

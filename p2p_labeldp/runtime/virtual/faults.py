@@ -6,7 +6,6 @@ from the opening of the round.
 
 import random
 from collections.abc import Sequence
-from typing import TypeAlias
 
 import msgspec
 
@@ -207,9 +206,9 @@ class Lie(Fault, frozen=True, tag="lie"):
     how: str
 
 
-Accident: TypeAlias = Restart | Sleep | LeaveAndReturn
+Accident = Restart | Sleep | LeaveAndReturn
 """The crash and recovery faults that happen only in a round that waits for hours."""
-AnyFault: TypeAlias = (
+AnyFault = (
     Latency
     | Loss
     | Duplication
@@ -228,11 +227,11 @@ AnyFault: TypeAlias = (
     | Tampering
     | EarlyStart
 )
-LinkFault: TypeAlias = AnyFault | Outages | Regions
+type LinkFault = AnyFault | Outages | Regions
 """What a network takes: the faults of scenarios, and two that only ``[conditions]`` has."""
-ConditionFault: TypeAlias = Loss | Latency | Outages | Regions
+ConditionFault = Loss | Latency | Outages | Regions
 """What ``[conditions]`` can ask for."""
-NodeFault: TypeAlias = Latency | Loss | Duplication | Reordering | Partition | Down | Stop
+NodeFault = Latency | Loss | Duplication | Reordering | Partition | Down | Stop
 """What ``run_nodes`` takes."""
 
 

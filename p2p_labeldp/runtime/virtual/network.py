@@ -14,7 +14,7 @@ import struct
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from msgspec import Struct
 from msgspec.msgpack import encode
@@ -25,7 +25,7 @@ from p2p_labeldp.runtime.codec import Message
 from p2p_labeldp.runtime.effects import Effect, Persist, Send
 from p2p_labeldp.runtime.virtual.faults import LinkFault, Links
 
-AnyMessage: TypeAlias = Any  # of whichever protocol the parties speak
+AnyMessage = Any  # of whichever protocol the parties speak
 DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
 _pack_time = struct.Struct(">d").pack
 

@@ -96,6 +96,13 @@ def test_nodes_keep_the_numbers_that_a_file_gave_them(star):
     assert run_nodes(node, range(4), topology=star) == {0: [3], 1: [3], 2: [3], 3: [0, 1, 2]}
 
 
+def test_annotations_may_use_names_that_only_a_type_checker_imports():
+    def on_start(self, now: Seconds):  # noqa: F821  as under TYPE_CHECKING
+        self.result = now
+
+    assert run_nodes(node_with(on_start=on_start), range(2)) == {0: 0, 1: 0}
+
+
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize(
     ("values", "line"),

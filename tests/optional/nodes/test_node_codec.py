@@ -206,5 +206,4 @@ def test_data_that_would_not_come_back_are_refused(data, why):
 
 
 def test_type_checkers_are_told_that_a_subclass_of_message_is_frozen():
-    declared = Message.__dataclass_transform__
-    assert {**declared, **declared["kwargs"]}["frozen_default"]  # Python 3.11 keeps it among the further arguments
+    assert Message.__dataclass_transform__["frozen_default"]

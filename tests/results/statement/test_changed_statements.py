@@ -96,7 +96,7 @@ def test_each_changed_field_fails_even_if_the_learner_signs_it(saved, read_once)
     for path, forged in forgeries(honest):
         try:
             statement = msgspec.convert(forged, content.Statement, strict=False)
-        except (msgspec.ValidationError, ConfigurationError):  # not a possible value
+        except msgspec.ValidationError, ConfigurationError:  # not a possible value
             continue
         saved.file.write_text(content.to_file(statement, saved.learner_keys))
         assert is_refused(saved.directory), path

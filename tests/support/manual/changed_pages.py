@@ -17,7 +17,7 @@ def changed_pages(root: Path, names: list[str]) -> list[str]:
         release = _git(root, "log", "-1", "--format=%H", "--", VERSION_FILE).strip()
         edited = _git(root, "diff", "--name-only", "--relative", release, "--", *names).splitlines()
         examples = _git(root, "diff", "--name-only", "--relative", release, "--", "examples/*.py").splitlines()
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return names
     with_other_blocks = {name for name in edited if _has_other_blocks(root, name, release)}
     return [name for name in names if name in with_other_blocks or _runs_one_of(root / name, examples)]

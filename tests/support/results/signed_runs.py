@@ -51,7 +51,7 @@ class SavedRound:
     def learner_keys(self) -> Keys:
         return self.run.basis.keys
 
-    def copy_to(self, directory: Path) -> "SavedRound":
+    def copy_to(self, directory: Path) -> SavedRound:
         shutil.copytree(self.directory, directory)
         return dataclasses.replace(self, directory=directory)
 

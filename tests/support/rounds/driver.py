@@ -1,6 +1,6 @@
 """Runs one sans-I/O state machine without a network, and answers a test's questions about what it did."""
 
-from typing import Any, TypeVar
+from typing import Any
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Answered, Ended, Flipped, Rejected
@@ -8,8 +8,6 @@ from p2p_labeldp.protocol.messages import TOPIC, Call, Digest, Message, Push
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime.effects import Effect, Persist, Send
 from support.rounds.round_setup import Ending
-
-EventT = TypeVar("EventT")
 
 OUTSIDER = Keys((99).to_bytes(32, "big")).peer_id  # peer 99 of the hand-driven round, which is in no roster
 
@@ -102,12 +100,12 @@ class Driver:
         """Returns the requests of this kind that have neither got a reply nor failed."""
         return [send for send in self.sent(kind) if send.send_id not in self._closed_requests]
 
-    def facts(self, kind: type[EventT]) -> list[EventT]:
+    def facts[E](self, kind: type[E]) -> list[E]:
         """Returns the events of this kind, whether they were stored or only published."""
         events = [effect.event for effect in self.effects if not isinstance(effect, Send)]
         return [event for event in events if isinstance(event, kind)]
 
-    def persisted(self, kind: type[EventT]) -> list[EventT]:
+    def persisted[E](self, kind: type[E]) -> list[E]:
         """Returns the stored events of this kind."""
         events = [effect.event for effect in self.effects if isinstance(effect, Persist)]
         return [event for event in events if isinstance(event, kind)]

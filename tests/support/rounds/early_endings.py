@@ -1,7 +1,7 @@
 """Rounds on the virtual network whose phases end as soon as all peers are done."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -15,7 +15,7 @@ SIZES = (12, 8)
 PEERS = sum(SIZES)
 LATEST = Deadlines(join=16.0, exchange=24.0, closing=32.0, report=40.0)
 
-LossRule: TypeAlias = Callable[[Message, float], bool]
+type LossRule = Callable[[Message, float], bool]
 """Gets a request and the time of its arrival, and returns whether it is lost."""
 
 

@@ -68,7 +68,7 @@ class Watched(Wrapper):
     """Records a party's messages in its scene, and applies the scene's ``deaf`` and ``tamper``."""
 
     def __init__(
-        self, machine: VirtualParty, peer_id: bytes, scene: "Scene", is_deaf: Callable[[float], bool] | None = None
+        self, machine: VirtualParty, peer_id: bytes, scene: Scene, is_deaf: Callable[[float], bool] | None = None
     ) -> None:
         super().__init__(machine)
         self.peer_id = peer_id

@@ -8,7 +8,7 @@ where a ``Disk`` can crash one of them.
 import random
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
-from typing import Any, NamedTuple, NoReturn, TypeVar
+from typing import Any, NamedTuple, NoReturn
 
 import msgspec
 import numpy as np
@@ -58,9 +58,6 @@ MANIFEST = FederationManifest(
     opened=0.0,
     nonce=bytes(16),
 )
-
-
-_Event = TypeVar("_Event", bound=Event)
 
 
 def manifest_with(**changes: Any) -> FederationManifest:
@@ -129,7 +126,7 @@ def new_contributor(
     )
 
 
-def events_in(effects: Iterable[object], kind: type[_Event]) -> list[_Event]:
+def events_in[E: Event](effects: Iterable[object], kind: type[E]) -> list[E]:
     """Returns the stored and the observed events of one kind among a party's effects."""
     events = [effect.event for effect in effects if isinstance(effect, Observed | Persist)]
     return [event for event in events if isinstance(event, kind)]

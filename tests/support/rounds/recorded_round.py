@@ -4,19 +4,19 @@ import itertools
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from types import UnionType
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 from p2p_labeldp.events import Ended, Event, Flipped, Outcome, Reason
 from p2p_labeldp.runtime.effects import Effect, Persist
 from support.rounds.round_setup import LEARNER
 
-Party: TypeAlias = int | None
+type Party = int | None
 """The number of a peer, or ``THE_LEARNER``."""
 THE_LEARNER = None
 
-Kind: TypeAlias = type | UnionType
-Moment: TypeAlias = Literal["before", "after"]
-CrashRule: TypeAlias = Callable[[Party, Effect], Moment | None]
+type Kind = type | UnionType
+type Moment = Literal["before", "after"]
+type CrashRule = Callable[[Party, Effect], Moment | None]
 """Gets each effect of each party. It returns whether the party crashes before or after it, or None for no crash."""
 
 

@@ -4,7 +4,7 @@ import random
 from collections import Counter, defaultdict
 from dataclasses import replace
 from functools import partial
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
 from p2p_labeldp import randomness
 from p2p_labeldp.engines.interface import LocalRound
@@ -23,7 +23,7 @@ from support.rounds.faulty_peers import local_setups, start_time
 from support.rounds.round_setup import Ending, sign_manifest
 
 LEARNER = "learner"
-Name: TypeAlias = int | str  # the ordinal of a peer, or LEARNER
+type Name = int | str  # the ordinal of a peer, or LEARNER
 
 
 class Disk:

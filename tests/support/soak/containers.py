@@ -10,8 +10,6 @@ round must end, with one outcome for each peer, and nothing may be released twic
 state files of the containers.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import json

@@ -7,8 +7,6 @@ start an engine of their own with ``local-cluster``, so that they do not restart
 Compose drops a Ctrl-C that comes just before its first start. ``measure_gap`` finds out for how long.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

@@ -9,8 +9,6 @@ recorded, and nothing may have happened twice after the round. The processes are
 everything, so a restart takes milliseconds.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import gc

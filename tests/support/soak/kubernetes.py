@@ -12,8 +12,6 @@ do what its learner has announced. No label may be released twice, two pods of o
 only those of its own pods.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

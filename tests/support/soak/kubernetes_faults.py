@@ -5,8 +5,6 @@ probe. So the victims are paused with SIGSTOP as soon as the exchange has begun,
 They continue at the moment at which the fault reaches them, so they meet it as running processes.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """A round in its own namespace of a local cluster, with the commands that ``deploy k8s`` prints, and its checks."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ What a kubelet does is read from its files and control groups, not from the cont
 a node is cut off, and it shows what really runs there.
 """
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 from collections.abc import Iterable, Iterator

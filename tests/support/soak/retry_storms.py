@@ -10,8 +10,6 @@ phases that it has on two cores. ``--adversary`` chooses its rule. With ``--pati
 fixed deadlines and no grace period.
 """
 
-from __future__ import annotations
-
 import argparse
 import heapq
 import itertools

@@ -34,7 +34,7 @@ class Driver(Protocol):
 
     def play(
         self,
-        machines: Mapping[str, Callable[[Journal], "Scripted"]],
+        machines: Mapping[str, Callable[[Journal], Scripted]],
         *,
         until: float,
         absent: tuple[str, ...] = (),

@@ -1,13 +1,10 @@
 """Rules that convert one column to features. They can be saved, as a part of a ``TableReading``."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import repeat
 from types import MappingProxyType
-from typing import TypeAlias
 
 import msgspec
 import numpy as np
@@ -41,7 +38,7 @@ OTHER = "(other)"
 _NOT_IN_OUTLINES = dict.fromkeys(code for code in range(1, 128) if chr(code) == "0" or not chr(code).isalnum())
 _PLAIN_GAPS = frozenset(text for text in MISSING if not text.strip(".-"))
 
-Floats: TypeAlias = npt.NDArray[np.float64]
+type Floats = npt.NDArray[np.float64]
 MAX_NAMED = 10  # unreadable texts that are reported per column
 UNKNOWN = float(np.inf)
 """Placeholder for a cell that cannot be converted. No real feature has this value."""
@@ -113,7 +110,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
             return values
         forms = {number(text, self.decimal) or number(text, ""): value for text, value in self.texts.items()}
         codes = {form.value: value for form, value in forms.items() if form and not form.limit}
-        given = map(self.texts.get, cells.texts, (codes.get(value, value) for value in values.tolist()))
+        given = map(self.texts.get, cells.texts, (codes.get(value, value) for value in values.tolist()), strict=True)
         return np.array(list(given), dtype=np.float64)  # None becomes NaN
 
     def outside(self, values: Floats) -> npt.NDArray[np.bool_]:
@@ -329,4 +326,4 @@ class ListColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", ta
         return "; ".join(choice for _, choice in named)
 
 
-ColumnReading: TypeAlias = NumberColumn | CategoryColumn | ManyCategoryColumn | ListColumn
+ColumnReading = NumberColumn | CategoryColumn | ManyCategoryColumn | ListColumn

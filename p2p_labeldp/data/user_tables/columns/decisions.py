@@ -4,7 +4,6 @@ import zlib
 from collections import Counter
 from dataclasses import dataclass, field
 from itertools import compress
-from typing import TypeAlias
 
 import numpy as np
 import numpy.typing as npt
@@ -16,7 +15,7 @@ from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.user_io.wording import counted
 
-Mask: TypeAlias = npt.NDArray[np.bool_]
+type Mask = npt.NDArray[np.bool_]
 MAX_MISSING = 0.3
 
 

@@ -5,8 +5,6 @@ A column is left out if it numbers the rows consecutively, or has a name such as
 A few consecutive numbers can be the steps of a scale, so they are left out only if their name fits too.
 """
 
-from __future__ import annotations
-
 import re
 
 import numpy as np

@@ -9,8 +9,6 @@ its options, so an answer must not contain that name either. Nor may it remove t
 part. The answer names the other classes and ``OTHER``, which stands for every label that is not named.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence

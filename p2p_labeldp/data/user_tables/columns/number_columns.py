@@ -7,7 +7,6 @@ reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_no
 import datetime
 import re
 from collections.abc import Sequence
-from typing import TypeAlias
 
 import msgspec
 import numpy as np
@@ -27,7 +26,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import counted
 
-_Forms: TypeAlias = dict[int, Number | None]
+type _Forms = dict[int, Number | None]
 _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
 """Names that look like numbers: room 1E2, product 0100. Programs write a number's exponent with a sign."""
 MAX_CODES = 20  # different texts, up to which such names are categories

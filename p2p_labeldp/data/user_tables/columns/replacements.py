@@ -6,7 +6,6 @@ only if it changes a row's features, and never has a rare value as its result. I
 """
 
 from collections.abc import Callable, Mapping
-from typing import TypeVar
 
 import msgspec
 
@@ -14,10 +13,8 @@ from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, ListColu
 from p2p_labeldp.data.user_tables.columns.list_cells import KnownChoices
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 
-_Rules = TypeVar("_Rules", bound=ManyCategoryColumn | ListColumn)
 
-
-def with_replacements(rules: _Rules, replacements: Mapping[str, str]) -> _Rules:
+def with_replacements[Rules: ManyCategoryColumn | ListColumn](rules: Rules, replacements: Mapping[str, str]) -> Rules:
     """Returns the ``rules`` with those of the ``replacements`` that they need, and do not have yet."""
     is_common = _test_for_common_values(rules)
     needed = {}

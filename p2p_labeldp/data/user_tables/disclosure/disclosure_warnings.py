@@ -4,8 +4,6 @@
 lines are not private: they are for the screen of the user and are stored nowhere.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Equal rows can be one person who was entered twice. But if two questions allow o
 of a survey repeats another. So the repeats are compared with those of people who answer each question independently.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator
 

@@ -18,14 +18,12 @@ that are left out, and not on the order of the rows, which can follow the labels
 seed, from rows in the order of a hash of their features.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -35,8 +33,8 @@ from p2p_labeldp.data.user_tables.columns.category_columns import is_date
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, missing_texts
 from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, PERSON_WORDS, PLACE, words
 
-_Indices: TypeAlias = npt.NDArray[np.int64]
-_Mask: TypeAlias = npt.NDArray[np.bool_]
+type _Indices = npt.NDArray[np.int64]
+type _Mask = npt.NDArray[np.bool_]
 
 _MOST_ROWS = 25  # of one code; a code with more rows is a category, or stands for "unknown"
 _MOST_ROWS_OF_SERIES = 500  # the same if a trait has the name of a fact about a person

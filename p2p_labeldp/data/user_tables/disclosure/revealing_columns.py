@@ -14,8 +14,6 @@ The last kind needs care, because the extreme values of a good laboratory test a
 if no other row is among them and the class is rare, or if the column is named like a follow-up time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

@@ -143,7 +143,7 @@ def _cells_of_values(whole: Any) -> Cells | str:
     try:
         whole = whole if hasattr(whole, "indices") else whole.dictionary_encode()
         encoder.add(values := [*whole.dictionary.to_pylist(), None])
-    except (NotImplementedError, TypeError, OverflowError, ValueError):  # records; dates after the year 9999
+    except NotImplementedError, TypeError, OverflowError, ValueError:  # records; dates after the year 9999
         return f"its values, of type {str(value_type)[:40]!r}, are not single numbers, texts or valid dates"
     codes = whole.indices.cast("int32").fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
     return encoder.cells().rows(codes.astype(np.int32))

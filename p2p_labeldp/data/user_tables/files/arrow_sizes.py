@@ -3,8 +3,6 @@
 Both formats compress so well that a file of 100 kB can hold billions of values. Damaged metadata raises ``ValueError``.
 """
 
-from __future__ import annotations
-
 import io
 import struct
 from collections.abc import Iterator

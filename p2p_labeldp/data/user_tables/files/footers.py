@@ -4,8 +4,6 @@ PyArrow does not show the sizes in a Feather file. It shows those in a Parquet f
 aborts the whole process if one byte of them is damaged.
 """
 
-from __future__ import annotations
-
 import io
 import struct
 from collections.abc import Iterator

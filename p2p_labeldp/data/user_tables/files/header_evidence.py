@@ -19,7 +19,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from itertools import pairwise
-from typing import TypeAlias
 
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_NUMBERS, is_missing
 from p2p_labeldp.data.user_tables.columns.identifier_columns import names_people
@@ -54,8 +53,8 @@ class _Vote(Enum):
     VALUE_OR_NAME = auto()  # a number of a series, or 'smoker' in a column that otherwise has 'non-smoker' or nothing
 
 
-_Columns: TypeAlias = dict[int, Counter[str]]  # by the place of a cell, the number of rows of each text below it
-_Votes: TypeAlias = dict[int, _Vote | None]
+type _Columns = dict[int, Counter[str]]  # by the place of a cell, the number of rows of each text below it
+type _Votes = dict[int, _Vote | None]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

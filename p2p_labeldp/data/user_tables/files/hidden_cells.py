@@ -3,8 +3,6 @@
 The XML of a workbook is read as a stream, so the only memory that grows is one byte for each row and column.
 """
 
-from __future__ import annotations
-
 import io
 import re
 import zipfile

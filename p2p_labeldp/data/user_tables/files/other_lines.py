@@ -5,8 +5,6 @@ its last row only one more category, and an "average" person has the average age
 left out only if it cannot be an answer.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import takewhile

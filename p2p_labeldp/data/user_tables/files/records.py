@@ -1,10 +1,8 @@
 """Collects the records of a file into columns, batch by batch."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -21,8 +19,8 @@ MAX_FEATURES = 10_000
 MAX_ROWS = 2_000_000
 """Maximum number of rows. The time for clustering grows with its square, to about two minutes at this limit."""
 
-Record: TypeAlias = Sequence[Any]
-Part: TypeAlias = tuple[Sequence[Record], npt.NDArray[np.int64]]
+type Record = Sequence[Any]
+type Part = tuple[Sequence[Record], npt.NDArray[np.int64]]
 """Some records, and the line on which each ends."""
 
 

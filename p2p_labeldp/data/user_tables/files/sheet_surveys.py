@@ -4,8 +4,6 @@ The library that reads the cells tells neither in time: it takes memory for the 
 gives 0.35 for a cell that shows 35%.
 """
 
-from __future__ import annotations
-
 import io
 import re
 import zipfile

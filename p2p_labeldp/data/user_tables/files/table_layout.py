@@ -1,13 +1,10 @@
 """Finds the header of a table and the titles above it, and collects the columns below it."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from statistics import multimode
-from typing import TypeAlias
 
 import numpy as np
 import numpy.typing as npt
@@ -33,7 +30,7 @@ MOST_ABOVE = 20  # records above the header, at most
 _COMPARED_CELLS = 200_000  # the header of a very wide table is compared with fewer rows, to save time
 ROW_NAMES = "row name"
 _PROSE = re.compile(r"\w:? \w|^```")
-Known: TypeAlias = str | Sequence[str] | None
+type Known = str | Sequence[str] | None
 """The name or names of columns that a header is known to have."""
 
 

@@ -8,9 +8,8 @@ the learner's key.
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
-Row: TypeAlias = tuple[int, int]
+type Row = tuple[int, int]
 """A site, and the number of a row in its table."""
 ABSTAINS = "abstains"
 UNREADABLE = "cannot be opened with the site's own roster"

@@ -4,11 +4,8 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
-from typing import TypeVar
 
 from p2p_labeldp.events import Adversary, Event, Name
-
-_E = TypeVar("_E", bound=Event)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -115,7 +112,7 @@ class Witnessed:
     left_joining: frozenset[Name] = frozenset()
     left_roster: frozenset[Name] = frozenset()
 
-    def honest(self, kind: type[_E]) -> Iterable[_E]:
+    def honest[E: Event](self, kind: type[E]) -> Iterable[E]:
         """Yields the events of one kind, without those of malicious peers."""
         return (event for event in self.facts if isinstance(event, kind) and event.peer not in self.liars)
 

@@ -117,7 +117,7 @@ class StudyRun:
         self.network.tampers[ids[LEARNER]] = self._reply_of_the_learner
         self.network.taps.append(self.witness.delivered)  # the last tap, so it sees what really arrives
 
-    def run(self, until: float) -> "StudyRun":
+    def run(self, until: float) -> StudyRun:
         """Runs the study up to a time of the network."""
         for fault in self._scenario.faults:
             if isinstance(fault, Stop):

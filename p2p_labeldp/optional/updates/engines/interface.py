@@ -4,8 +4,6 @@ With a seed all random choices derive from it, and anyone who knows the seed can
 has its own secret.
 """
 
-from __future__ import annotations
-
 import builtins
 import os
 from collections.abc import Iterable, Sequence

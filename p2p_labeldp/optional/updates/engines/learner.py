@@ -8,8 +8,6 @@ as MessagePack. With a saved state it can be killed at any time: started again w
 continues from the last checkpoint.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable

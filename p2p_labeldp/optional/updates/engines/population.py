@@ -9,8 +9,6 @@ never stored. A seed drawn at random would not do: it has 64 bits, and NumPy's g
 their output.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 

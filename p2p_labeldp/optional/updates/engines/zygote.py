@@ -1,7 +1,5 @@
 """Runs the peers of private updates, in batches of ``ContributorSpec``. ``peer_process`` explains how it is started."""
 
-from __future__ import annotations
-
 import sys
 
 import msgspec

@@ -4,8 +4,6 @@ lgamma(4e6) is 5.7e7, so a difference of three lgammas would keep only 8 digits 
 (Loader 2000) subtracts no large numbers. The tail is the point probability times a sum of positive terms.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -13,8 +13,6 @@ store the exact epsilon instead of p for precision: at a small epsilon, p and P 
     PrivUnitInfinity   uniform on {-1, 1}^d      at least k agreements with u, rounded to signs
 """
 
-from __future__ import annotations
-
 import math
 from abc import ABC, abstractmethod
 from dataclasses import dataclass

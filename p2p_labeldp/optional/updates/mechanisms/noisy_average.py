@@ -15,8 +15,6 @@ then added as they are.
 Source: Bhowmick et al., arXiv 1812.00984, section 4 (the central guarantee by subsampled Gaussian noise).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -116,7 +116,7 @@ def euclidean_rows(updates: Update, dimension: int) -> tuple[Vector, Vector]:
 def maximum_rows(updates: Update, dimension: int) -> tuple[Vector, Vector]:
     """Does the same as ``euclidean_rows`` in the maximum norm."""
     values = check_update(updates, (-1, dimension)).astype(np.float64, copy=False)
-    peaks = _largest_magnitudes(values)
+    peaks = _largest_magnitudes(values).astype(np.float64, copy=False)
     return values / np.where(peaks > 0.0, peaks, 1.0)[:, None], peaks
 
 
@@ -131,9 +131,9 @@ def dot(left: Floats, right: Floats) -> float:
     return total
 
 
-def _largest_magnitudes(values: Floats) -> Vector:
+def _largest_magnitudes(values: Floats) -> Floats:
     """Returns the largest absolute entry of a vector, or of each row. Refuses entries that are not finite."""
-    peaks: Vector = np.abs(values).max(axis=-1, initial=0.0)
+    peaks: Floats = np.abs(values).max(axis=-1, initial=0.0)
     if not np.isfinite(peaks).all():
         raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="update")
     return peaks

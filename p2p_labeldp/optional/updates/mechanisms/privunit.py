@@ -14,8 +14,6 @@ Source: Bhowmick, Duchi, Freudiger, Kapoor, Rogers, arXiv 1812.00984 (PrivUnit2)
 for the exact epsilon and the moments are derived in this project.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from typing import Literal

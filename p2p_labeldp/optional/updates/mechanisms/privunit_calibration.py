@@ -22,8 +22,6 @@ Source: Bhowmick et al., arXiv 1812.00984, Theorem 1, equations (15), (16a), (16
 project.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -13,8 +13,6 @@ Source: Asi, Feldman, Talwar, "Optimal Algorithms for Mean Estimation under Loca
 (arXiv 2205.02466).
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

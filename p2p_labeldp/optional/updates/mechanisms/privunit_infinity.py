@@ -14,8 +14,6 @@ Source: Bhowmick et al., arXiv 1812.00984 (PrivUnit-infinity). The optimum for t
 project.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from dataclasses import dataclass

@@ -17,8 +17,6 @@ and its error is relative to r, which suits the small updates late in training.
 Source: Bhowmick et al., arXiv 1812.00984 (ScalarDP, ScalarRelDP). The variances are derived in this project.
 """
 
-from __future__ import annotations
-
 import math
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, field

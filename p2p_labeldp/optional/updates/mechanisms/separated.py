@@ -10,8 +10,6 @@ The direction mechanism is PrivUnit2 or PrivUnitG with the Euclidean norm, or Pr
 Source: Bhowmick et al., arXiv 1812.00984. The second moment follows from independence.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -6,8 +6,6 @@ orthogonal to u. The samplers have the right distribution for every dimension an
 their proposals. Inner products and norms are calculated in float64.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -8,8 +8,6 @@ names the models that a manifest can contain.
 - ``MultinomialRegression``: K classes by softmax, K (d + 1) parameters
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol, runtime_checkable

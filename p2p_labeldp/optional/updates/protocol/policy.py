@@ -1,7 +1,5 @@
 """Limits that a peer sets on a run of updates."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation

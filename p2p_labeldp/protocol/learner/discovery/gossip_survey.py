@@ -24,8 +24,6 @@ The query is an ordinary gossip digest, so every peer replies to it. No guarante
 Byzantine member can only delay the rosters until that limit.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Callable

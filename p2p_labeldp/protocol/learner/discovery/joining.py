@@ -21,8 +21,6 @@ After a restart the learner still has the addresses of the peers, and in a round
 requests what it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Callable

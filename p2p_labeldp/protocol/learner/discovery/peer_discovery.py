@@ -9,8 +9,6 @@ it could not collect the records again, because their peers may be asleep, or no
 takes the new record of a member that has moved after the rosters were signed, so that the other members can find it.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Callable

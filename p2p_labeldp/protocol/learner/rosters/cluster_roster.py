@@ -1,7 +1,5 @@
 """A signed roster with the data from which the learner created it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 

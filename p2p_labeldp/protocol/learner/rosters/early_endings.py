@@ -12,8 +12,6 @@ Rosters that are signed only at the join deadline are sent too, although it is t
 members would otherwise depend on their own requests, which they retry only rarely.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import partial
 

@@ -4,8 +4,6 @@ A member gets one message at a time, which is repeated until it has a final repl
 can follow, unless the member has refused that roster. ``early_endings`` says when the deliveries begin and end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial

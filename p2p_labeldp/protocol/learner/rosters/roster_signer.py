@@ -7,8 +7,6 @@ equivocate. Clusters that are too small are first merged where their members all
 Each member fetches its roster and checks it. If joining has ended early, the learner sends it (``early_endings``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from p2p_labeldp.crypto.keys import KeyRing

@@ -74,7 +74,7 @@ class Ledger:
         """Whether a label can be both flipped and in a masked sum."""
         return self._budget is not None
 
-    def before(self, round_id: bytes) -> "Ledger":
+    def before(self, round_id: bytes) -> Ledger:
         """Returns the ledger as it was when the peer joined its last round, which has this id."""
         all_releases = chain.from_iterable(self._releases.values())
         earlier = [release for release in all_releases if release.round_id != round_id.hex()]

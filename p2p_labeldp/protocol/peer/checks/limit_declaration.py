@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.errors import ConfigurationError
 
@@ -16,13 +16,12 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.manifest import OpenedManifest
     from p2p_labeldp.protocol.peer.checks.offers import OfferedRoster, OfferedStudy, OfferedSum
 
-Offer = TypeVar("Offer")
-OwnLimits: TypeAlias = Any
+type OwnLimits = Any
 """The ``PeerLimits`` of one peer. That class is built from this module, so it cannot be imported here."""
 
 
 @dataclass(frozen=True, slots=True)
-class Checked(Generic[Offer]):
+class Checked[Offer]:
     """The limit is checked by functions that return why the peer refuses, or None if it does not.
 
     They are called even if the limit is not set. Each gets all limits of the peer, because some depend on each other.
@@ -131,7 +130,7 @@ class LimitDeclaration:
         return None
 
 
-def against_offer(
+def against_offer[Offer](
     treatment: Checked[Offer] | RoundRefused | NotNeeded | CheckedElsewhere, own: OwnLimits, offer: Offer
 ) -> str | None:
     """Returns why a limit with this treatment makes a peer refuse an offer, or None if it does not."""

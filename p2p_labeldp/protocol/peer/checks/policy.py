@@ -26,8 +26,6 @@ missing, a learner could leave out one class and see which peers refuse.
 Peers of one process mostly check the same few rosters, so the results are cached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import lru_cache

@@ -13,8 +13,6 @@ backoff, whether or not it has been asked for its label. It never takes a timeta
 sender would otherwise learn when other members were asked.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from p2p_labeldp.errors import ProtocolError, cause

@@ -4,8 +4,6 @@
 gossips, notes since when it knows each member, and requests the roster.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Callable

@@ -233,7 +233,7 @@ class HttpClient:
             self._names.forget_members()
 
     async def _exchange(
-        self, key: SigningKey, to: Address, place: HostPort, body: bytes, traffic: "TrafficCount"
+        self, key: SigningKey, to: Address, place: HostPort, body: bytes, traffic: TrafficCount
     ) -> bytes:
         keeps_alive = self._keep_all or place in self._keep_alive
         if keeps_alive not in self._sessions:

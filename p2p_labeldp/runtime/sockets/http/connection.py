@@ -1,7 +1,5 @@
 """Accepts and serves the connections of a server, with limits that aiohttp lacks."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

@@ -27,8 +27,6 @@ from such a *private* request, such as a base time or a silent host, would make 
 selection. So private requests have a limit of their own, which is discarded when none of them is left.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

@@ -22,7 +22,7 @@ from p2p_labeldp.runtime.sockets.http.conventions import MAX_FIELD_BYTES, MAX_FI
 CACHED_URLS = 1 << 12
 IDLE_SECONDS = 2.0  # how long an unused connection stays open; much less than the server's timeout
 
-_IP_BIND_ADDRESS_NO_PORT = 24  # Linux; the socket module has this name since Python 3.12
+_IP_BIND_ADDRESS_NO_PORT = 24  # Linux; a Python that was built against old headers lacks the name
 
 
 class Unreadable(RemoteProtocolError):

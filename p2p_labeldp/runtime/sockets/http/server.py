@@ -22,8 +22,6 @@ A connection on which no header arrives in time is closed without a response. Ea
 request that it signed itself, so forged and replayed requests cannot use up the rate of another sender.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

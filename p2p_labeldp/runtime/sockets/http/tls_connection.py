@@ -6,8 +6,6 @@ server counts a connection before its handshake, and closes it as soon as everyt
 lets each side close on its own).
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from contextlib import suppress

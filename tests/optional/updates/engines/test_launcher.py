@@ -75,7 +75,7 @@ def peers_of(launching):
                 parent = int(file.read().rpartition(")")[2].split()[1])
             with open(f"/proc/{parent}/stat") as file:
                 grandparent = int(file.read().rpartition(")")[2].split()[1])
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue
         if grandparent == launching:
             found.append(int(entry))

@@ -1,12 +1,9 @@
 """Gradients of the regressions agree with finite differences, and their minimum with scikit-learn's."""
 
-import math
-
 import numpy as np
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.optional.updates.models.regression import (
     MODELS,
     LogisticRegression,
@@ -57,7 +54,7 @@ def test_descent_finds_what_scikit_learn_finds():
     parameters = model.initial(0)
     for _ in range(2000):
         parameters = parameters - model.gradient(parameters, features, labels)
-    theirs = Theirs(**l2_penalty(math.inf), tol=1e-10).fit(features, labels)
+    theirs = Theirs(alpha=0, tol=1e-10).fit(features, labels)
     assert parameters == pytest.approx([*theirs.coef_[0], theirs.intercept_[0]], abs=1e-4)
     assert (model.predict(parameters, features) == theirs.predict(features)).all()
 
