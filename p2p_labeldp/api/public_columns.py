@@ -57,6 +57,8 @@ def names_of(X: Any, rows: int) -> list[str]:
     """Returns the names of the columns. Those of an array are x0, x1 and so on. Refuses another number of rows."""
     if X is None:
         return []
+    if hasattr(X, "collect") and not hasattr(X, "__len__"):  # a lazy frame of polars
+        raise ConfigurationError(f"a {type(X).__name__} given, which has no rows yet; give X.collect()", field="X")
     if names := _keys_of(X):
         lengths = {len(X[key]) for key in names}
     elif hasattr(X, "columns"):

@@ -237,6 +237,30 @@ def test_simulate_refuses_copied_rows_unless_they_are_accepted(leak):
     assert simulate(features, labels, settings={"data.keep": ["several rows"]}).result.peers
 
 
+@pytest.mark.parametrize(
+    ("features", "labels", "line"),
+    [
+        (FRAME.assign(dose=np.where(Y == 1, X[:, 1], np.nan)), Y, "the gaps of 'dose' give labels away"),
+        (X, np.where(np.arange(ROWS) % 70, Y, 9), "label '9' has only 4 rows"),
+    ],
+    ids=["gaps", "rare class"],
+)
+def test_simulate_raises_the_same_error_for_a_leak_that_its_reader_finds(features, labels, line):
+    with pytest.raises(PrivacyError, match=line):
+        simulate(features, labels)
+
+
+def test_a_lazy_frame_is_refused_with_the_remedy():
+    class LazyFrame:
+        columns = ("age", "dose")
+
+        def collect(self):
+            return FRAME
+
+    with pytest.raises(ConfigurationError, match=r"^X: a LazyFrame given.*; give X.collect\(\)"):
+        release_labels(LazyFrame(), Y, groups=GROUPS)
+
+
 @pytest.mark.medium
 def test_federate_refuses_copied_rows_unless_they_are_accepted():
     arguments = {"X": X[DRAWN], "y": Y[DRAWN], "public": (X + 1, Y)}

@@ -30,7 +30,6 @@ from p2p_labeldp.data.user_tables.findings import (
     FIELD,
     ColumnSummary,
     Finding,
-    UnsettledTable,
     saved_notes,
     table_error,
 )
@@ -95,7 +94,7 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
 
 def _require_settled_table(examination: Look) -> UserTable:
     if examination.table is None:
-        raise UnsettledTable(examination.findings)
+        raise release_questions.error_for(examination.findings)
     return examination.table
 
 

@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 
 BEFORE_RELEASE = "question before a release"
 """Code of the errors of ``refuse``. A round that has begun goes on despite them."""
+_LEAKS = (DISCLOSURE, "rare class")  # the other kinds of findings only spoil a result
 _MOST_QUESTIONS = 5  # about revealing columns; the further ones share a question
 _TOY_ROWS = 20  # scikit-learn's estimator checks fit so many rows without a seed, with a rounded column as the label
 _EXAMINED_TEXTS = 1000  # of a column
@@ -56,16 +57,17 @@ class RevealingTable(UnsettledTable, PrivacyError):
         return copyreg.__newobj__, (type(self), *self.args), vars(self)  # type: ignore[attr-defined]  # not in the stubs
 
 
-def refuse(findings: Iterable[Finding], *, field: str | None = None) -> None:
-    """Raises the findings that stop a release, if there are any. ``field`` replaces the one that they name.
+def error_for(findings: Sequence[Finding]) -> UnsettledTable:
+    """Returns the error that asks the open questions. It is a ``PrivacyError`` too if one of them is about a leak."""
+    is_leak = any(one.open and one.kind in _LEAKS for one in findings)
+    return (RevealingTable if is_leak else UnsettledTable)(findings)
 
-    Raises:
-        RevealingTable: One of them has the kind ``DISCLOSURE``. It is a ``PrivacyError`` too.
-        UnsettledTable: They would only spoil the result.
-    """
+
+def refuse(findings: Iterable[Finding], *, field: str | None = None) -> None:
+    """Raises the findings that stop a release, if there are any. ``field`` replaces the one that they name."""
     questions = [replace(one, open=True, field=field or one.field) for one in findings if one.stops_release]
     if questions:
-        error = (RevealingTable if any(one.kind == DISCLOSURE for one in questions) else UnsettledTable)(questions)
+        error = error_for(questions)
         error.code = BEFORE_RELEASE
         raise error
 
