@@ -1,7 +1,7 @@
 # Three images from one file: `deployed` (the default) runs learners and peers, and `study` runs a seeded round for
 # comparison. With KIND=shard, `deployed` is the small image of shards.
 # The context is the folder `image` that `p2p-labeldp deploy` writes. configs/deploy/build-image adds wheels to it.
-ARG BASE=python:3.11-slim
+ARG BASE=python:3.14-slim
 
 # The package has a layer apart from its dependencies, so that a change of its code needs no download and little space.
 FROM ${BASE} AS dependencies

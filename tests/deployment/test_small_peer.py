@@ -76,9 +76,9 @@ def test_the_listed_versions_are_the_tested_ones(system, python):
 
 @needs("uvloop")
 def test_the_environment_has_at_most_160_mb():
-    """A new virtual environment of Python 3.11 has 24 MB, for pip and setuptools."""
+    """A new virtual environment of Python 3.14 has 12 MB, for pip."""
     files = [file.locate() for name in PINS for file in metadata.files(name)] + [*(ROOT / "p2p_labeldp").rglob("*")]
-    assert 24e6 + sum(file.stat().st_size for file in files if file.suffix != ".pyc" and file.is_file()) <= 160e6
+    assert 12e6 + sum(file.stat().st_size for file in files if file.suffix != ".pyc" and file.is_file()) <= 160e6
 
 
 @pytest.mark.slow
