@@ -39,6 +39,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.learning import cluster_means, penalty
 from p2p_labeldp.learning.class_calibration import ClassCalibration
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
+from p2p_labeldp.user_io.added_fields import fill_added_parameters
 from p2p_labeldp.user_io.unknown_arguments import explains_arguments
 
 _SEEDED = (
@@ -272,6 +273,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     def __getstate__(self) -> dict[str, Any]:
         """Creates the accountant before the classifier is copied, so that the copy does not start its own."""
         return {**super().__getstate__(), **({} if self.accountant else {"_shared_accountant": self.accountant_})}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        super().__setstate__(state)
+        fill_added_parameters([state.get("estimator"), state.get("estimator_")])
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()

@@ -6,9 +6,12 @@ result, or a class that results contain, gets a new field in three steps: put th
 decorate the class with ``fills_added_fields``.
 
 A ``msgspec.Struct`` needs only the default, because it is restored by its constructor.
+
+The estimators of scikit-learn inside a result gain parameters too. ``fill_added_parameters`` does the same for them.
 """
 
 from dataclasses import MISSING, Field, fields
+from inspect import signature
 from typing import Any
 
 
@@ -23,6 +26,23 @@ def _restore(self: Any, stored_values: list[Any]) -> None:
     for position, field in enumerate(fields(self)):
         value = stored_values[position] if position < len(stored_values) else _default_of(field)
         object.__setattr__(self, field.name, value)
+        if hasattr(type(value), "get_params"):
+            fill_added_parameters(value)
+
+
+def fill_added_parameters(model: Any) -> None:
+    """Gives a model of an older scikit-learn, and the models in it, the defaults of the parameters that they lack.
+
+    Otherwise they could predict, but not be printed or cloned.
+    """
+    if isinstance(model, list | tuple):  # the steps of a pipeline
+        for part in model:
+            fill_added_parameters(part)
+    elif hasattr(type(model), "get_params") and getattr(model.__init__, "__module__", "").startswith("sklearn."):
+        for name, parameter in signature(type(model)).parameters.items():
+            if not hasattr(model, name) and parameter.default is not parameter.empty:
+                setattr(model, name, parameter.default)
+            fill_added_parameters(getattr(model, name, None))
 
 
 def _default_of(field: Field[Any]) -> Any:

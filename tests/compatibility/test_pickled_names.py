@@ -31,11 +31,8 @@ def unpickled(name):
     with zipfile.ZipFile(Path(__file__).parent / "early-pickles.zip") as archive:
         data = archive.read(f"{name}.pickle")
     with warnings.catch_warnings():
-        warnings.simplefilter("error", InconsistentVersionWarning)
-        try:
-            return pickle.loads(data)
-        except InconsistentVersionWarning:
-            pytest.skip("another version of scikit-learn has pickled the model")
+        warnings.simplefilter("ignore", InconsistentVersionWarning)
+        return pickle.loads(data)
 
 
 @pytest.mark.medium

@@ -47,14 +47,11 @@ MODELS = [(version, name) for version, names in PREDICTIONS.items() for name in 
 
 
 def unpickled(version, name):
-    """Loads a stored result, or skips the test if the installed libraries do not promise to read their part of it."""
+    """Loads a stored result, although an older scikit-learn has pickled its model."""
     data = (ARCHIVES[version] / f"{name}.pickle").read_bytes()
     with warnings.catch_warnings():
-        warnings.simplefilter("error", InconsistentVersionWarning)
-        try:
-            return pickle.loads(data)
-        except InconsistentVersionWarning:
-            pytest.skip("another version of scikit-learn has pickled the model")
+        warnings.simplefilter("ignore", InconsistentVersionWarning)
+        return pickle.loads(data)
 
 
 def copies_of(result):
@@ -68,6 +65,8 @@ def test_a_result_is_printed_copied_and_pickled_again(version, name):
     for same in copies_of(result):
         assert type(same) is type(result)
         assert repr(same).partition(" at 0x")[0] == repr(result).partition(" at 0x")[0]
+    for name in {"model", "estimator_"} & set(dir(result)):
+        assert repr(getattr(result, name))
     if getattr(result, "_repr_html_", None):
         assert "<" in result._repr_html_()
     if hasattr(result, "frame"):
