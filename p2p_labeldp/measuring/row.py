@@ -193,6 +193,6 @@ def to_line(row: Row) -> str:
 def from_line(line: str | bytes) -> Row:
     """Parses a line that ``to_line`` wrote. Any other line raises ``ConfigurationError``."""
     try:
-        return msgspec.convert(json.loads(line), Row, strict=False)  # not strict: "inf" is a number
-    except (ValueError, RecursionError) as exc:  # json's and msgspec's errors are ValueErrors
+        return msgspec.json.decode(line, type=Row, strict=False)  # not strict: "inf" is a number
+    except (ValueError, RecursionError) as exc:  # msgspec's errors are ValueErrors
         raise ConfigurationError(f"not a row of a measurement: {exc}", field="measure.jsonl") from exc
