@@ -45,7 +45,7 @@ def load_make():
     def run(python, _option, module, *arguments):
         make.steps.append((module, str(python)))
         if module == "venv":
-            venv.create(arguments[0], symlinks=os.name != "nt")
+            venv.create(arguments[0], symlinks=os.name != "nt", scm_ignore_files={"git"})
             settings = Path(arguments[0], "pyvenv.cfg")
             settings.write_text(settings.read_text().replace(" --without-pip", ""))
         add_package("pip", files={site_packages() / "pip.py": ""}, is_requested=True)
@@ -229,15 +229,15 @@ def test_an_environment_of_the_user_is_left_as_it_is(make, sign, reason):
 
 
 def test_an_environment_without_pip_gets_it_from_its_own_python(make):
-    venv.create(".venv", symlinks=os.name != "nt")
+    venv.create(".venv", symlinks=os.name != "nt", scm_ignore_files={"git"})
     make.package()
     assert make.steps == [("ensurepip", str(make.program("python"))), ("install", ".")]
 
 
 def test_a_python_that_is_too_old_is_named_before_anything_is_installed(make):
-    venv.create(".venv", symlinks=os.name != "nt")
+    venv.create(".venv", symlinks=os.name != "nt", scm_ignore_files={"git"})
     make.about_python = lambda: {"version": [3, 9], "base": "python3.9", "package": None}
-    with pytest.raises(SystemExit, match=r"it has Python 3\.9, and p2p_labeldp needs 3\.11"):
+    with pytest.raises(SystemExit, match=r"it has Python 3\.9, and p2p_labeldp needs 3\.14"):
         make.package()
     assert make.steps == []
 

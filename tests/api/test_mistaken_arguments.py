@@ -153,15 +153,15 @@ async def test_one_contact_is_read_as_one_address(tmp_path):
 
 
 PLAIN_MISTAKES = [
-    *(LogisticRegression, "random_forest", 0.5, StandardScaler(), LogisticRegression(C=0)),
-    make_pipeline(StandardScaler(), LogisticRegression(C=0)),
+    *(LogisticRegression, "random_forest", 0.5, StandardScaler(), LogisticRegression(alpha=-1)),
+    make_pipeline(StandardScaler(), LogisticRegression(alpha=-1)),
 ]
 
 
 @pytest.mark.parametrize("mistake", PLAIN_MISTAKES)
 def test_a_mistake_in_the_estimator_releases_nothing(mistake):
     model = LabelDPClassifier(mistake)
-    with pytest.raises((ConfigurationError, ValueError), match=r"^estimator: |'C' parameter"):
+    with pytest.raises((ConfigurationError, ValueError), match=r"^estimator: |'alpha' parameter"):
         model.fit(X, Y)
     assert model.accountant_.parts == ()
 
@@ -177,7 +177,7 @@ def test_a_mistake_that_only_training_shows_spends_no_budget(mistake):
 @pytest.mark.parametrize(
     "estimator",
     [
-        GridSearchCV(LogisticRegression(C=0), {"C": [1]}),
+        GridSearchCV(LogisticRegression(alpha=-1), {"alpha": [1]}),
         GridSearchCV(KNeighborsClassifier(220), {"p": [2]}, error_score="raise"),  # needs more than a few rows
         make_pipeline(SelectFdr(), LogisticRegression()),  # needs labels that a feature predicts
     ],

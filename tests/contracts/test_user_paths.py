@@ -94,7 +94,7 @@ def test_every_public_function_resolves_each_of_its_paths(ambiguous):
     paths = [
         (function, name)
         for function in functions
-        if getattr(function, "__module__", "").startswith("p2p_labeldp")
+        if callable(function) and getattr(function, "__module__", "").startswith("p2p_labeldp")
         for name, parameter in inspect.signature(function).parameters.items()
         if "Path" in str(parameter.annotation) or (NAMED_LIKE_A_PATH.fullmatch(name) and "str" in str(parameter))
     ]

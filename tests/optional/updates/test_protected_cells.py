@@ -129,12 +129,8 @@ def test_a_cell_of_a_workbook(value):
 def output_of(table, capsys, *options):
     """Returns everything that the commands print and write."""
     Path("t.csv").write_text(patient_table.text(table), encoding="utf-8")
-    assert (
-        main(
-            ["federate", "t.csv", "--label=outcome", "--engine=population", "--out=out", *patient_table.QUICK, *options]
-        )
-        == 0
-    )
+    settings = patient_table.FEW_ROUNDS if "--public-table=public.csv" in options else patient_table.QUICK
+    assert main(["federate", "t.csv", "--label=outcome", "--engine=population", "--out=out", *settings, *options]) == 0
     assert main(["verify", "out"]) == main(["report", "out"]) == 0
     files = {path.name: path.read_bytes() for path in Path("out").iterdir()}
     for path in Path("out").iterdir():

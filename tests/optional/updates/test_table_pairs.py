@@ -202,7 +202,7 @@ def test_deploy_gives_the_peers_the_numbers_of_a_table_with_decimal_commas():
     line = (
         "deploy compose own.csv --label ill --set updates.public_table=public.csv --leave-out case --shards 1 --out run"
     )
-    assert main([*line.split(), *patient_table.QUICK]) == 0
+    assert main([*line.split(), *patient_table.FEW_ROUNDS]) == 0
     peers = json.loads(Path("run/secrets/shard-0.json").read_text())["peers"]
     assert sorted(peer["example"]["features"][1] for peer in peers) == sorted(float(row[1]) for row in ROWS)
 

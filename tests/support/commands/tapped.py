@@ -90,10 +90,17 @@ class Tap:
 
     def install(self):
         send, receive, write = socket.socket.send, socket.socket.recv, os.write
+        send_parts = socket.socket.sendmsg
 
         def tapped_send(one, data, *flags):
             sent = send(one, data, *flags)
             self.passed(one, "out", data[:sent])
+            return sent
+
+        def tapped_send_parts(one, parts):
+            parts = list(parts)
+            sent = send_parts(one, parts)
+            self.passed(one, "out", b"".join(parts)[:sent])
             return sent
 
         def tapped_receive(one, *arguments):
@@ -109,7 +116,8 @@ class Tap:
             raise AssertionError("this way past the tap is not used")
 
         socket.socket.send, socket.socket.recv, os.write = tapped_send, tapped_receive, tapped_write
-        for name in ("sendall", "sendto", "sendmsg", "sendfile", "recv_into", "recvfrom", "recvfrom_into"):
+        socket.socket.sendmsg = tapped_send_parts
+        for name in ("sendall", "sendto", "sendfile", "recv_into", "recvfrom", "recvfrom_into"):
             setattr(socket.socket, name, untapped)
 
 

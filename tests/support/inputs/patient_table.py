@@ -5,7 +5,8 @@ import io
 
 import numpy as np
 
-QUICK = ["--set=updates.rounds=3", "--set=updates.sampling_rate=1", "--set=data.test_share=0.2"]
+FEW_ROUNDS = ["--set=updates.rounds=3", "--set=updates.sampling_rate=1"]
+QUICK = [*FEW_ROUNDS, "--set=data.test_share=0.2"]  # for a run without a public table
 """Without sampling, the accountant needs no search. A fifth of the rows is named as public."""
 NAMES = ["no.", "age", "weight", "sex", "ward", "dose", "outcome"]
 _DOSE = NAMES.index("dose")

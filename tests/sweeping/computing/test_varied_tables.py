@@ -35,7 +35,7 @@ def _tables(tmp_path, monkeypatch):
 )
 def test_a_later_table_gets_its_warning_once(capsys, options, prefix):
     assert main(["sweep", *options.split(), "--vary", "peers=60,80", "--quiet", *OPTIONS]) == 0
-    [warning] = [line for line in capsys.readouterr().err.splitlines() if "'medicine=" in line]
+    [warning] = [line for line in capsys.readouterr().err.splitlines() if "'medicine'" in line]
     assert prefix in warning
 
 
