@@ -5,6 +5,8 @@ a node has only the few names that its docstring lists. Its author can then call
 ``send`` without breaking the host.
 """
 
+from __future__ import annotations  # lists the attributes of Node in its __dict__, where older tools look for them
+
 import inspect
 import math
 import random
