@@ -111,7 +111,7 @@ def _generator(seed: int) -> np.random.RandomState:
 
 def image_order(count: int, seed: int) -> npt.NDArray[np.int64]:
     """Returns which of an image set's ``count`` training rows each peer gets in a run with this seed."""
-    return _generator(seed).permutation(count)
+    return _generator(seed).permutation(count).astype(np.int64, copy=False)
 
 
 def _of_images(images: Images, name: str, seed: int, peers: int | None) -> Split:
