@@ -49,11 +49,11 @@ lint: install  ## style, and who may import whom
 types: install  ## mypy, strict
 	@$(STEP) types
 
-types-elsewhere: install  ## mypy as on macOS and on Windows; a minute the first time
+types-elsewhere: install  ## mypy as on macOS and on Windows; a quarter of an hour the first time
 	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
 	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
 
-check: lint types  ## for contributors: style, types, and the quick and medium tests of what changed since main; under two minutes
+check: lint types  ## for contributors: style, types, and the quick and medium tests of what changed since main; under two minutes, once mypy has its cache
 	$(TESTING) $(BIN)/pytest -q -n 2 -m 'not slow' tests/compatibility/test_public_interface.py $$($(BIN)/python tests/changed.py)
 
 test:  ## the quick tests of every folder; two minutes; TESTS=--last-failed repeats those that failed

@@ -57,6 +57,7 @@ def differing_features(
     mean, scale = np.asarray(mean), np.asarray(scale)
     # A tolerance relative to the mean alone would fail for standardised data, whose mean is only a rounding error.
     tolerance = 1e-9 * np.abs(scale) + 1e-12 * np.abs(mean)
-    difference = np.maximum(np.abs(mean - np.asarray(other_mean)), np.abs(scale - np.asarray(other_scale)))
+    of_mean, of_scale = abs(mean - np.asarray(other_mean)), abs(scale - np.asarray(other_scale))
+    difference = np.maximum(of_mean, of_scale)
     is_different: npt.NDArray[np.bool_] = difference > tolerance
     return is_different

@@ -349,7 +349,10 @@ def nearest_distributions(counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.i
     ordered = -np.sort(-counts, axis=1)
     levels = (np.cumsum(ordered, axis=1) - size) / np.arange(1, counts.shape[1] + 1)
     last = (ordered > levels).sum(axis=1) - 1
-    return np.asarray(np.maximum(counts - levels[np.arange(len(counts)), last][:, None], 0) / size)
+    level = levels[np.arange(len(counts)), last][:, None]
+    above = counts - level
+    projected = np.maximum(above, 0)
+    return np.asarray(projected / size)
 
 
 def _exact(share: float) -> Fraction:
