@@ -128,7 +128,8 @@ def test_every_module_can_be_imported():
         try:
             importlib.import_module(module.name)
         except ImportError as exc:
-            if not (SYSTEM == "win32" and "Windows" in str(exc)):
+            needs_extra = exc.name == "pyarrow" and module.name.endswith((".arrow_files", ".arrow_sizes"))
+            if not (needs_extra or (SYSTEM == "win32" and "Windows" in str(exc))):
                 raise
 
 
