@@ -13,7 +13,7 @@ pa = pytest.importorskip("pyarrow")
 
 from pyarrow import feather, ipc, parquet  # noqa: E402  only if it is installed
 
-from p2p_labeldp.data.user_tables.files import arrow_files, arrow_sizes  # noqa: E402
+from p2p_labeldp.data.user_tables.files import arrow_files, arrow_sizes  # noqa: E402  they import pyarrow
 
 ROWS = 1000
 AGES = np.arange(ROWS) % 40
