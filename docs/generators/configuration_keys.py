@@ -14,7 +14,6 @@ import msgspec
 from generators import docstrings
 from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import Config, Section, uses
-from p2p_labeldp.config.directions import DIRECTIONS, ProtectionDirection
 from p2p_labeldp.config.fields import AllowedValues, OneOf, Real, Whole, fields
 from p2p_labeldp.config.scopes import SCOPES, Scope
 
@@ -69,90 +68,50 @@ leaves out columns of a data frame as well as those of a file.
 
 ## If two values meet
 
-Two spellings of a setting with different values are an error. `none` or `None` never replaces an option or argument,
-and these cases get only a warning:
+Every command and function has one order: **the defaults, then the file or saved run, then what you type**. A default
+argument never replaces a value of the file. Two cases are errors:
 
-- `--epsilon`, `--clusters`, `--mechanism`, `--public-table` and the `--peers` of `deploy` replace `--set`. That
-  replaces the options of a table, and an earlier `--set`.
-- An option that is typed twice replaces its earlier value, as a second `--set` does. For
-  [the limits of a peer](operations.md#limits-in-the-printed-command), that holds even in a private release.
-- In Python, `settings` gives way to `epsilon`, `flip_probability` and `mechanism` in `measure`, and to `classes` in
-  `compare` and `federate`. Its `data.label` gives way to `label` or `y`, except in `federate`.
-- It replaces `epsilon`, `peers`, `clusters` and `adversary` in `open_round`, and `data` and `label` in `federate`.
+- **Two typed values for one setting**, such as `--epsilon 1` beside `--epsilon 2`, beside `--set` for its key, or
+  beside `--flip`. Only [a peer's limit](operations.md#limits-in-the-printed-command) may be followed by a stricter one.
+- **In a private release, a typed value that would displace another key of your file.** A release is private if it has
+  your own data and no seed. Flips and ε displace each other, as do the number and the size of the clusters, and
+  `data.name` and a table. A size also displaces a larger minimum. To replace that key, type it too, as in
+  `--flip 0.1 --set mechanism.target_epsilon=none`.
 
-### In a private release
+The bundled configurations are written for public data. So a private release refuses their flip probability, and their
+minimum size below 20, unless you type that value yourself.
 
-A release is private if it has your own data and no seed. There, **a value of a file or saved run can be weakened only
-by typing that very setting**. In every other conflict, including those of the list above, the value that protects more
-applies, and a warning says so. These are the directions:
+## Hidden columns
 
-{directions}
-- **Hidden columns add up.** A column stays hidden if any route leaves it out, or names it as a label that another one
-  replaces. `--keep` brings it back. In Python, name it in `data.keep`; if the file leaves it out, also set
-  `data.leave_out` to `[]`, which returns no other column. An array has no names, so you must remove such a column
-  yourself: a private run refuses `data.leave_out` and `data.label` there.
+The features of a round of labels are public, so a column that the settings no longer name would be published. Lists of
+left-out columns therefore add up, and a private release has two further rules:
+
+- **A column stays hidden if the file leaves it out, or has it as its label.** `--keep` brings it back. In Python, name
+  it in `data.keep`; if the file leaves it out, also set `data.leave_out` to `[]`, which returns no other column. An
+  array has no names, so you must remove such a column yourself.
 - **A repeat hides what its saved run had and did not publish**, even with a seed, and even if the program had left it
   out. A learner may not know its peers' other columns. So if your table has all public columns of a real round, the
   repeat leaves out all others. Otherwise, a column that the saved run never had is used.
-- **A flip probability protects more than an ε** if it reaches that ε in every cluster of the prepared round. Nobody
-  knows who will join a real round, so that is checked for the expected sizes and the 40 smallest allowed ones. To
-  replace one by the other anyway, also set the first to `none`.
-- **A smaller `--cluster-size` is raised** to the minimum size of a file. Groups are never merged, so those below a
-  given minimum are refused.
+
+All other runs warn of a column that is no longer hidden. A seeded run saves its name, so that a private repeat hides
+it.
+
+## Keys of the other pipeline
+
 - **Private updates keep to what you gave for labels.** Without an ε of their own, they take a smaller
   `mechanism.target_epsilon`, and refuse a flip probability. `policy.epsilon` and `policy.local_epsilon` lower the ε of
   a report and the budget, except in `deploy`, whose peers enforce these limits. An `updates.sigma` that is too small
   for a given ε is raised.
-- **A round of labels publishes the features**, so it refuses keys of `[updates]`, unless they stand in a file that also
-  has a key of `[mechanism]`, `[clusters]` or `[learner]`. It then warns. A single cluster does not count as such a key.
-
-`load` cannot know whether a seed will follow, so it protects every table in this way. But it takes the later of two
-overrides, and lets a flip probability and an ε replace each other, with a warning. All other runs keep the order
-above, and warn of a column that is no longer hidden. A seeded run saves its name, so that a private repeat hides it.
-
-### Default arguments in Python
-
-In `simulate` and `compare`, the arguments `epsilon`, `minimum_size`, `tolerated_loss`, `test_size` and `model` apply
-even if you leave them out. Their defaults then replace the values of a configuration. The default `epsilon` of 1 also
-replaces a configuration's flip probability. If a value of your own file or a bundled flip probability is replaced, a
-warning says what to pass to keep it.
-
-These values are kept:
-
-- **A saved run** keeps all its values, except for a flip probability in `compare`.
-- **An ε below 1 in your own file** is never replaced by the default.
-- **A flip probability in your own file** is kept if it protects at least as well as ε = 1. To decide that, `simulate`
-  calculates the flip probability that each cluster needs for ε = 1. It keeps yours if no cluster needs a larger one.
-- **[Every other value that protects more](#in-a-private-release)** than the default is kept by `simulate`,
-  unless you give a seed.
-
-`compare` runs all mechanisms at the same ε, so it cannot use a flip probability. If the configuration has one, it
-warns and compares at ε = 1.
+- **A round of labels publishes the features**, so a private one refuses keys of `[updates]`, unless they stand in a
+  file that also has a key of `[mechanism]`, `[clusters]` or `[learner]`. It then warns. A single cluster does not count
+  as such a key.
 """
-
-
-_DIRECTIONS = {
-    ProtectionDirection.SMALLER: "a smaller value",
-    ProtectionDirection.LARGER: "a larger value, or true",
-    ProtectionDirection.STRONGER_ADVERSARY: "a malicious learner",
-    ProtectionDirection.MORE_HIDDEN_COLUMNS: "more hidden columns",
-}
-
-
-def _directions() -> str:
-    """Returns the table of the keys that have a direction."""
-    keys = {
-        direction: [f"`{key}`" for key in DIRECTIONS if DIRECTIONS[key] is direction]
-        for direction in ProtectionDirection
-    }
-    rows = ((_DIRECTIONS[direction], ", ".join(keys[direction])) for direction in ProtectionDirection)
-    return docstrings.table(["what protects more", "keys"], rows)
 
 
 def page() -> str:
     """Returns the page as Markdown."""
     rows = ((", ".join(f"`{option}`" for option in one.options), f"`{one.key}`") for one in SETTINGS)
-    introduction = INTRODUCTION.format(common=docstrings.table(["option", "key"], rows), directions=_directions())
+    introduction = INTRODUCTION.format(common=docstrings.table(["option", "key"], rows))
     return "\n".join([introduction, *map(_with_links, _sections(Config))])
 
 

@@ -2,11 +2,11 @@
 
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
-  ``common_arguments`` those that stand for keys, and ``python_defaults`` has the defaults that replace a file
+  and ``common_arguments`` those that stand for keys
 - ``argument_hints``: the key that an unknown argument can mean; ``seeds`` reads ``seed`` and ``random_state``
 - ``release_checks``: refuses features, groups and orders of rows that reveal labels; ``public_columns`` reads ``X`` for
   it, ``telling_order`` finds such orders, and ``explained_groups`` the groups that reveal only what the features do too
-- ``array_warnings``: the warnings about a caller's table
+- ``array_warnings``: the warnings of weak privacy
 - ``frames``: matches the rows of data frames, and converts those that a model is to score
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
   mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given

@@ -19,10 +19,13 @@ from p2p_labeldp.user_io.unknown_arguments import ConfigKeyHints
 _ROWS = sources.of_values({"data": {"name": ROWS_IN_PYTHON[0]}})
 
 
-def keys_of(function: Callable[..., Any], arguments: Mapping[str, Any]) -> ConfigKeyHints:
+def keys_of(function: Callable[..., Any], job: str, arguments: Mapping[str, Any]) -> ConfigKeyHints:
     """Returns the keys that a call of a function with a configuration can take."""
     parameters = signature(function).parameters
-    call = _call(f"{function.__name__}()", {name: value for name, value in arguments.items() if name in parameters})
+    call = _call(
+        job,
+        {name: value for name, value in arguments.items() if name in parameters},
+    )
 
     def offer(meaning: SettingMeaning, argument: str | None) -> HintOffer:
         if argument is not None:

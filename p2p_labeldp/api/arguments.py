@@ -50,6 +50,8 @@ MAX_AUDITED_SIZE = 20_000
 """Largest cluster size of an audit. Its time and memory grow with the square of the size."""
 MAX_TRIALS = 10**8
 """Largest number of trials of an audit."""
+_JOBS = {"simulate": "run", "open_round": "learner"}
+"""The job of each function that is not named like it."""
 _MOST_NESTED = 2  # sections, as in exchange.deadlines.join
 _NUMBERS = ("int", "float", "int | None", "float | None")
 
@@ -155,19 +157,20 @@ def knows_keys[**P, T](function: Callable[P, T]) -> Callable[P, T]:
 
 def _keys_of(function: Callable[..., Any]) -> KeysOfCall | None:
     """Returns what finds the keys of a call for a hint; None if the function has no configuration."""
+    job = _JOBS.get(function.__name__, function.__name__)
 
     def of_call(arguments: Mapping[str, Any]) -> ConfigKeyHints:
         from p2p_labeldp.api import argument_hints  # only after a mistake
 
-        return argument_hints.keys_of(function, arguments)
+        return argument_hints.keys_of(function, job, arguments)
 
-    return of_call if f"{function.__name__}()" in ENTRY_POINTS else None
+    return of_call if job in ENTRY_POINTS else None
 
 
 def _as_called(field: str, kwargs: Mapping[str, Any]) -> str:
     """Returns the name of the argument that an error is about. Of several names, it is the one that the caller used."""
     usual = ARGUMENTS.get(field, field)
-    if field in kwargs:
+    if field in kwargs or (field == "data.csv" and field in dotted_settings(kwargs.get("settings"))):
         return field
     if field in _NAMES and field in dotted_settings(kwargs.get("settings")):
         return usual

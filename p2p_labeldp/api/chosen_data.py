@@ -17,7 +17,7 @@ from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
 from p2p_labeldp.api.frames import as_frame, check_row_order
 from p2p_labeldp.config import sources
 from p2p_labeldp.config.changes import ConfigChange
-from p2p_labeldp.config.column_lists import LABEL, as_list
+from p2p_labeldp.config.column_lists import LABEL
 from p2p_labeldp.config.data import TABLE_SUFFIXES
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
@@ -68,29 +68,31 @@ class DataArguments:
     is_default: bool = False
 
     def settings_beside(self, settings: Mapping[str, Any] | None) -> dict[str, Any]:
-        """Returns ``settings`` by dotted keys. Those that name other data than a table are dropped, with a warning.
-
-        A key that protects is never dropped, so another label stays, and the resolver keeps its column hidden.
-        """
+        """Returns ``settings`` by dotted keys. Beside the caller's rows, they must name no other data or labels."""
         values = dotted_settings(settings)
-        other_data = [key for key in _SOURCE_OF_DATA if key in values and self.file is None]
-        self._warn_of_other_data(other_data)
-        return {key: value for key, value in values.items() if key not in other_data}
-
-    def _warn_of_other_data(self, keys: Sequence[str]) -> None:
-        argument = "X" if self.label is None else "data"
-        warn_of_unused(f"beside {argument}, which has the data; leave it out", **dict.fromkeys(keys, True))
+        for key in _SOURCE_OF_DATA if self.X is not None else ():
+            if values.get(key) is not None:
+                rows = "X" if self.label is None else "data"
+                raise ConfigurationError(f"{key} given, but {rows} has the data; leave it out", field="settings")
+        if self.X is not None and values.get(LABEL) not in (None, self.label):
+            labels = "y has the labels" if self.label is None else f"label is {self.label!r}"
+            raise ConfigurationError(
+                f"{LABEL}={values[LABEL]!r} given, but {labels}; leave it out, and remove that column if the features"
+                " have it, because it would be published",
+                field="settings",
+            )
+        return {key: value for key, value in values.items() if self.X is None or key != LABEL}
 
     def resolved(
         self,
         changes: list[ConfigChange],
-        function: str,
+        job: str,
         *,
         classes: Sequence[Any] | None = None,
         seed: int | None = None,
         engine: str | None = None,
     ) -> Resolved:
-        """Returns the settings of a call of ``function``, which is a name in ``ENTRY_POINTS``."""
+        """Returns the settings of a call of the ``job``, which is a name in ``ENTRY_POINTS``."""
         if self.table_file is not None:
             source = sources.of_table()
             changes = [
@@ -105,36 +107,12 @@ class DataArguments:
         elif self.file is not None:
             source = sources.read(self.file, prefers_bundled=self.is_default)
         else:
-            source = _ROWS._replace(header=tuple(map(str, getattr(self.X, "columns", ()))))
-            is_private = ENTRY_POINTS[function].releases and seed is None
-            changes = self._with_label_replaced(changes, source.header, is_private=is_private)
+            source = _ROWS
         if source.has_table(changes):
             changes = [*changes, ConfigChange.of("data.classes", _names(classes), "classes")]
         elif self.X is None:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
-        return resolve(source, changes, ENTRY_POINTS[function].on(engine), seed=seed)
-
-    def _with_label_replaced(
-        self, changes: list[ConfigChange], header: Sequence[str], *, is_private: bool
-    ) -> list[ConfigChange]:
-        """The caller's own labels replace a label in ``settings``. The resolver still sees it, and hides its column."""
-        labels = [change.value for change in changes if change.key == LABEL and not change.is_varied]
-        if not labels:
-            return changes
-        names = [name for name in as_list(labels[-1]) if isinstance(name, str)]
-        if names and not header and is_private:
-            raise ConfigurationError(
-                f"{LABEL}={names[0]!r} given, but an array has no names of columns; remove that column if X has it,"
-                " because it would be published, and leave this setting out",
-                field="settings",
-            )
-        if names and not header:
-            warn_caller(
-                [f"{LABEL} has no effect on {names[0]!r}, because an array has no names of columns"], UserWarning
-            )
-        elif not any(map(Rows.of_header(header).find, names)):
-            self._warn_of_other_data([LABEL])
-        return [*changes, ConfigChange(LABEL, None)]
+        return resolve(source, changes, ENTRY_POINTS[job].on(engine), seed=seed)
 
     def table(self, resolved: Resolved, classes: Sequence[Any] | None = None) -> UserTable | None:
         """Returns the table of the caller's rows. A table in a file is not read here."""

@@ -60,13 +60,14 @@ def changes_of(
         key = f"conditions.{name}"
         check_numeric(key, value, "float")
         changes.append(ConfigChange.of(key, float(value), key))
-    without_section = [ConfigChange(key, None) for key in KEYS if key.startswith("conditions.")]
+    typed = {change.key for change in changes}
+    without_section = [ConfigChange(key, None) for key in KEYS if key.startswith("conditions.") and key not in typed]
     return [*without_section, *changes]
 
 
 def conditions_of(given: Mapping[str, float]) -> Conditions:
     """Checks the argument ``conditions`` like the section of a configuration."""
-    return resolve(WITHOUT_DATA, changes_of(None, given), ENTRY_POINTS["load()"]).config.conditions
+    return resolve(WITHOUT_DATA, changes_of(None, given), ENTRY_POINTS["load"]).config.conditions
 
 
 def engine_for(resolved: Resolved, engine: str) -> str:

@@ -7,7 +7,6 @@ from typing import Any, Protocol, cast, overload
 import numpy.typing as npt
 
 from p2p_labeldp import comparing
-from p2p_labeldp.api import array_warnings, python_defaults
 from p2p_labeldp.api.arguments import check_keys, dotted_settings, is_given, own_errors, warn
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, one_value
@@ -21,7 +20,8 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import configured_data, default_count, own_table
+from p2p_labeldp.experiment import configured_data, default_count
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.own_code import own_mechanism
 
@@ -38,7 +38,7 @@ def _typed_by_epsilons[**P](function: Callable[P, Comparison | Curves]) -> _Comp
     return cast("_Compare[P]", function)
 
 
-def _checked_epsilons(epsilons: object, epsilon: float, settings: Mapping[str, Any] | None) -> list[float]:
+def _checked_epsilons(epsilons: object, epsilon: float | None, settings: Mapping[str, Any] | None) -> list[float]:
     """Returns the distinct ``epsilons`` in increasing order; none if that argument was not given."""
     if epsilons is None:
         return []
@@ -61,14 +61,14 @@ def compare(
     label: str | None = None,
     classes: Sequence[Any] | None = None,
     peers: int | None = None,
-    epsilon: float = python_defaults.EPSILON,
+    epsilon: float | None = None,
     epsilons: Iterable[float] | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
-    minimum_size: int = python_defaults.MINIMUM_SIZE,
-    tolerated_loss: float = python_defaults.TOLERATED_LOSS,
-    test_size: float = python_defaults.TEST_SIZE,
-    model: str = python_defaults.MODEL,
+    minimum_size: int | None = None,
+    tolerated_loss: float | None = None,
+    test_size: float | None = None,
+    model: str | None = None,
     method: LearnerMethod | None = None,
     trials: int = comparing.TRIALS,
     seed: Seed = None,
@@ -137,7 +137,7 @@ def compare(
         method=method,
         adversary=adversary,
     )
-    resolved = source.resolved(changes, "compare()", classes=classes, seed=run_seed)
+    resolved = source.resolved(changes, "compare", classes=classes, seed=run_seed)
     table = source.table(resolved, classes)
     check_keys(resolved, Use("compare"))
     configs = [with_epsilon(resolved.config, target) for target in targets] or [resolved.config]
@@ -146,7 +146,7 @@ def compare(
             default_count.with_suggested(one, engine="population", seed=run_seed, table=table) for one in configs
         ]
     config = configs[0]
-    array_warnings.warn_of_table(table or own_table(config), names=True)
+    JobRequest(settings=resolved, table=table).check_table()
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     result: Comparison | Curves
     if targets:

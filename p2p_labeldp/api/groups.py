@@ -26,7 +26,7 @@ from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import row_hashes
 from p2p_labeldp.engines import table as engine_table
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.user_io.wording import counted
@@ -94,7 +94,7 @@ def as_clusters(
 def check_given_minimum(sizes: Ids, minimum_size: int) -> None:
     """Refuses a private release if a group is below the user's minimum size, because groups are never merged."""
     smallest = int(sizes.min())
-    if smallest < minimum_size:
+    if smallest < check_integer(minimum_size, "minimum_size", least=2):
         raise ConfigurationError(
             f"{minimum_size} given, but the smallest of the groups has {counted(smallest, 'peer')}, and groups are not"
             " merged; join small groups, or leave it out",

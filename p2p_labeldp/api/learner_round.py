@@ -22,7 +22,7 @@ from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.public_table import PublicTable
 from p2p_labeldp.api.simulation import Simulated, account_of
-from p2p_labeldp.config import protection, sources
+from p2p_labeldp.config import sources
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
@@ -197,7 +197,7 @@ async def open_round(
     sizes = {"peers": peers, "clusters": clusters, "cluster_size": cluster_size}
     changes = changes_of(settings, None, **noise, **sizes, adversary=adversary, model=model)
     with naming_arguments():
-        resolved = resolve(_DATA, changes, ENTRY_POINTS["open_round()"])
+        resolved = resolve(_DATA, changes, ENTRY_POINTS["learner"])
         check_keys(resolved, Use("learner", resolved.entry.pipeline or "labels", source="features"))
         used = without_left_out(features, resolved)
         kind: OpeningKind = round_kinds.load(resolved.entry.pipeline or "labels", "open_round")
@@ -376,7 +376,6 @@ class LabelOpening(OpeningKind):
 
     async def begin(self, prepared: PreparedRun, ready: ReadyLearner) -> Lead:
         resolved = ready.source.resolved
-        array_warnings.warn(map(for_python, protection.noise_warnings(resolved, prepared.config)), UserWarning)
         if ready.is_new:  # the settings of a round that has begun can no longer change
             for due in await asyncio.to_thread(release_check.check, prepared):
                 array_warnings.warn([for_python(due)], early_warnings.category_of(due, prepared))

@@ -8,7 +8,6 @@ from typing import Any
 import numpy.typing as npt
 
 from p2p_labeldp import measuring
-from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, own_errors, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, one_value
@@ -19,7 +18,8 @@ from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment.configured_data import forgetting_tables, own_table
+from p2p_labeldp.experiment.configured_data import forgetting_tables
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import peer_plan, saved_rows, suggested_run
@@ -123,7 +123,7 @@ def measure(
     kind = None if mechanism is None else own_mechanism.audited(mechanism)[0]
     noise = {"flip": flip, "flip_probability": flip_probability, "epsilon": epsilon, "mechanism": kind and kind.key}
     changes = changes_of(source.settings_beside(settings), None, **noise, adversary=adversary, model=model)
-    resolved = source.resolved(changes, "measure()", engine=engine)
+    resolved = source.resolved(changes, "measure", engine=engine)
     check_keys(resolved, Use("measure", engine=engine))
     config, table = resolved.config, source.table(resolved)
     given_trials = None if trials is _TRIALS and engine_table.named(engine).has_peers else int(trials)
@@ -144,7 +144,7 @@ def measure(
     if dask is not None and jobs != 1:
         warn_of_unused("with dask, whose workers do the work; leave it out", jobs=jobs)
     measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
-    array_warnings.warn_of_table(table or own_table(config), names=True)
+    JobRequest(settings=resolved, table=table).check_table()
     with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
         try:
             rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)

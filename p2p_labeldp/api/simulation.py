@@ -2,7 +2,6 @@
 
 import reprlib
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal, cast
 
@@ -13,24 +12,22 @@ import numpy.typing as npt
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.api import array_warnings, class_values, python_defaults, release_checks
+from p2p_labeldp.api import class_values, release_checks
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import DefaultText, check_keys, own_errors, warn, warn_of_unused
+from p2p_labeldp.api.arguments import DefaultText, own_errors, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments, left_out_of
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, check_given_minimum, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulated import Simulated as Simulated  # the reference documents it here
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
-from p2p_labeldp.config.directions import is_allowed
-from p2p_labeldp.config.lost_values import MINIMUM_SIZE
+from p2p_labeldp.config.clusters import MINIMUM_SIZE
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import LearnerMethod
-from p2p_labeldp.config.uses import Use
-from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import cluster_remarks, default_count, run_experiment
+from p2p_labeldp.experiment import cluster_remarks
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.own_code import own_mechanism
@@ -53,17 +50,17 @@ def simulate(
     label: str | None = None,
     classes: Sequence[Any] | None = None,
     peers: int | None = None,
-    epsilon: float = python_defaults.EPSILON,
+    epsilon: float | None = None,
     flip: float | None = None,
     flip_probability: float | None = None,
     mechanism: str | object | None = None,
     groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
-    minimum_size: int = python_defaults.MINIMUM_SIZE,
-    tolerated_loss: float = python_defaults.TOLERATED_LOSS,
-    test_size: float = python_defaults.TEST_SIZE,
-    model: str = python_defaults.MODEL,
+    minimum_size: int | None = None,
+    tolerated_loss: float | None = None,
+    test_size: float | None = None,
+    model: str | None = None,
     method: LearnerMethod | None = None,
     engine: Engine = _POPULATION,
     seed: Seed = None,
@@ -85,13 +82,12 @@ def simulate(
         X: Features, shape (n, d), an array or a frame. Without ``y``, the first argument is taken as ``data``.
         y: Private labels, shape (n,).
         data: In place of ``X`` and ``y``: a table with a ``label``, as a data frame or a file, or a configuration by
-            its name or path. Other arguments replace the values of a configuration. Their defaults do so too, with a
-            warning, unless your file gives a smaller epsilon or, without a seed, anything else that protects more. A
-            saved run keeps all its values and its engine.
+            its name or path. The other arguments replace the values of a configuration, but their defaults do
+            not. A saved run also keeps its engine.
         label: Name of the table's column that has the private labels.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         peers: Number of rows that become peers. Default: all that are not held out.
-        epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
+        epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows. Default: 1.
         flip: Probability that a peer flips its label, the same in every cluster, in place of ``epsilon``.
         flip_probability: Another name of ``flip``.
         mechanism: A key from docs/optional/mechanisms.md, or your own class or object. Only ``resampling`` and
@@ -103,12 +99,13 @@ def simulate(
             clusters of the features.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer members are merged.
-        tolerated_loss: Fraction of a cluster's members that may be missing. If it is not given and ``conditions`` let
-            peers leave, resampling tolerates 0.25.
+        minimum_size: Clusters with fewer members are merged. Default: 20.
+        tolerated_loss: Fraction of a cluster's members that may be missing. Default: 0.05, or for resampling 0.25 if
+            ``conditions`` let peers leave.
         test_size: Fraction of rows that are held out to test the model. With 0, no accuracy is measured.
-        model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
-            ``nearest_neighbours``.
+            Default: 0.2.
+        model: The model to train: ``logistic_regression`` (the default), ``linear_svm``, ``naive_bayes``,
+            ``random_forest`` or ``nearest_neighbours``.
         method: ``plain`` trains on each report as it is. ``means`` pairs it with the mean row of its cluster. ``risk``
             gives probabilities of the true class. Default: as ``data`` says; otherwise ``risk`` for your own rows where
             it suits, and ``plain`` for a built-in data set. ``result.learner`` names the method that was used, and says
@@ -130,7 +127,7 @@ def simulate(
         settings: Values of the configuration by their keys: ``{"topology.degree": 4}``.
 
     Raises:
-        ConfigurationError: A value is out of range, two spellings of a setting differ, or the data are not understood.
+        ConfigurationError: A value is out of range, two values contradict each other, or the data are not understood.
         PrivacyError: Without a seed: a column reveals labels or people, a person has several rows, or the rows of ``X``
             were copied, as by oversampling. Remove the cause, or accept it with ``settings={"data.keep": [...]}``. The
             columns of an array are called x0, x1 and so on.
@@ -179,39 +176,34 @@ def simulate(
     # Build the configuration from the data and the arguments.
     unused = [change for change in changes if groups is not None and change.key in _CLUSTER_KEYS]
     changes = [change for change in changes if change not in unused]
-    resolved = source.resolved(changes, "simulate()", classes=classes, seed=run_seed, engine=engine)
+    resolved = source.resolved(changes, "run", classes=classes, seed=run_seed, engine=engine)
     table = source.table(resolved, classes)
     group_names: list[Any] = []
     if groups is not None:
         table, group_names = with_groups(table, groups, X, y, is_private=run_seed is None)
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)
-    check_keys(resolved, Use("run", engine=engine))
-    config = resolved.config if table is not None else default_count.within_restored_minimum(resolved, note=warn)
-    if groups is None and default_count.is_suggested(resolved, engine=engine, note=warn, kind=kind):
-        config = default_count.with_suggested(config, engine=engine, seed=run_seed, table=table)
-
-    # Check the table before anything runs.
-    user_table = table or experiment.own_table(config)
     if table is not None and run_seed is None:
-        release_checks.check_copies(X, y, keep=config.data.keep)
-    release_questions.check_table(user_table, seed=run_seed, field="X" if source.label is None and table else "data")
-    array_warnings.warn_of_table(user_table, names=False, is_checked=run_seed is None)
+        release_checks.check_copies(X, y, keep=resolved.config.data.keep)
+    request = JobRequest(
+        settings=resolved,
+        table=table,
+        removed_columns=() if X is None else left_out_of(X, resolved, label=source.label),
+        table_argument="X" if source.label is None and table else "data",
+    )
     clustered = None
     if table is not None and groups is not None:
-        config, clustered = as_clusters(config, table, group_names, engine=engine, seed=run_seed)
+        config, clustered = as_clusters(resolved.config, table, group_names, engine=engine, seed=run_seed)
+        request = request.with_config(config)
         for change in unused:
-            if resolved.is_private and change.key == MINIMUM_SIZE and is_allowed(change.key, change.value):
+            if resolved.is_private and change.key == MINIMUM_SIZE:
                 check_given_minimum(np.bincount(clustered.clusters), change.value)
         warn_of_unused(BESIDE_GROUPS, **{change.name or change.key: change.value for change in unused})
 
-    def prepare(*, engine: str) -> experiment.PreparedRun:
-        prepared = experiment.prepare(config, engine=engine, seed=run_seed, table=table, clustered=clustered, kind=kind)
-        return replace(prepared, removed_columns=() if X is None else left_out_of(X, resolved, label=source.label))
+    run = experiment.run(request, engine=engine, seed=run_seed, kind=kind, clustered=clustered)
 
-    run = run_experiment.prepare_and_run(prepare, resolved, engine=engine)
-
-    label_space = (user_table or experiment.split_of(config, seed=run_seed)).label_space
+    user_table = table or experiment.own_table(run.config)
+    label_space = (user_table or experiment.split_of(run.config, seed=run_seed)).label_space
     table_notes = user_table.worded_notes if user_table else ()
     python_wording = {note: for_python(note) for note in table_notes}
     notes = [python_wording.get(note, note) for note in run.result.notes]

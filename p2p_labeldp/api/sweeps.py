@@ -5,13 +5,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.arguments import own_errors, warn
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.config import grid
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import configured_data
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.series.records import as_result
 from p2p_labeldp.sweeping.computing import runs, saved_runs, varied_tables
 from p2p_labeldp.sweeping.computing.plan import SweepPlan, plan_of
@@ -67,10 +67,10 @@ def sweep(
     if source.file is None and varied.keys() & {"data.name", "data.csv"}:
         raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
     changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
-    first = source.resolved(changes, "sweep()", seed=seed, engine=engine)
+    first = source.resolved(changes, "sweep", seed=seed, engine=engine)
     plan = plan_of(grid.Grid.of(first, varied, seed=seed, trials=trials), engine, table=source.table(first))
     for prefix, config in varied_tables.each(plan.grid).items():
-        array_warnings.warn_of_table(plan.table_for(config), names=False, prefix=prefix)
+        JobRequest(settings=first, table=plan.table_for(config)).with_config(config).check_table(prefix)
     done = _run(plan, None if out is None else Path(out), jobs=jobs, dask=dask)
     if failures := captions.failures(done):
         warn(failures)

@@ -124,7 +124,7 @@ class _Grouped(CommandGroup):
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
         paths.resolve_for(self)
-        repeated.warn_for(self)
+        repeated.refuse_in(self)
         one_letter.add_to(self)
         short_help.offer_in(self)
         for name in COMMANDS:  # commands that are not set up, for `-h` and the suggestions for a misspelt name

@@ -10,6 +10,7 @@ import numpy as np
 from p2p_labeldp import comparing, experiment
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
+from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.usage.compare import CompareOptions
 from p2p_labeldp.comparing import curves_result
 from p2p_labeldp.comparing.computing.trials import check_epsilons
@@ -20,6 +21,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.config.epsilon_list import with_epsilon
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.experiment import cluster_remarks, default_count, division, fitted_clusters
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.reports.terminal import layout
@@ -38,7 +40,9 @@ def main(options: CompareOptions) -> None:
         check_epsilons(options.epsilon_list)
         directory = None if options.out is None else until_saved.enter_context(run_directory.claimed(options.out))
         if source.has_table:  # says how it is read, and warns of what its columns reveal
-            table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
+            with table_notes.asking():
+                screen = Screen(quiet=options.quiet, verbose=options.verbose)
+                JobRequest(settings=source.resolved, listener=screen).check_table()
         configs = _choose_clusters(options)
         result = _run_trials(options, configs, kind)
         has_figure = False

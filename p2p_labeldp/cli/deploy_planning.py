@@ -11,6 +11,7 @@ from p2p_labeldp.api import round_kinds
 from p2p_labeldp.cli.options.data_source import Subject
 from p2p_labeldp.cli.options.shard_count import Platform, ShardCount
 from p2p_labeldp.cli.output import new_file, progress, table_notes
+from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.output.table_notes import note
 from p2p_labeldp.cli.usage.deploy import DeployOptions
 from p2p_labeldp.config import Config
@@ -26,6 +27,7 @@ from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.experiment import config_checks, default_count, preparation
 from p2p_labeldp.experiment.real_round import public_round
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.runtime.processes import machine_limits
 
@@ -100,9 +102,9 @@ def _choose_contacts_and_clusters(source: Subject, platform: Platform, *, brief:
         note(f"topology.kind {config.topology.kind!r} chooses the contacts in the files of the shards")
     else:  # on a random graph, thousands of peers would not find their clusters in time
         config = with_value(config, "topology.kind", "seeds")
-    if source.has_table:
-        table_notes.read_aloud(config, say=True, brief=brief, is_release=True, is_private=True)
     resolved = source.resolved._replace(config=config)
+    with table_notes.asking():
+        JobRequest(settings=resolved, listener=Screen(quiet=False, verbose=not brief)).check_table()
     if default_count.is_suggested(resolved, engine=None, note=note, file_bytes=platform.file_bytes):
         config = default_count.with_suggested(config, engine=None, seed=None, file_bytes=platform.file_bytes)
     public_round.warn_of_configured_table(config, layout.say)
@@ -124,7 +126,6 @@ def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_
             has_fixed_count=source.fixed and config.clusters == source.config.clusters,
             shards_return=shard_count.platform.shards_return,
             count_is_given="clusters.count" in source.resolved.given,
-            resolved=source.resolved,
         )
 
 

@@ -9,7 +9,7 @@ from p2p_labeldp import experiment
 from p2p_labeldp.cli.options import data_source, misplaced
 from p2p_labeldp.cli.output import new_file, table_notes
 from p2p_labeldp.cli.usage.examples import ExamplesOptions
-from p2p_labeldp.config import protection, sources
+from p2p_labeldp.config import sources
 from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolver import resolve
@@ -17,9 +17,8 @@ from p2p_labeldp.data.datasets.split import Split
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.files import encodings
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
-from p2p_labeldp.reports.terminal import layout
 
-_ENTRY = ENTRY_POINTS["run"]  # the files are for a private release
+_ENTRY = ENTRY_POINTS["run"].as_command()  # the files are for a private release
 
 
 def main(options: ExamplesOptions) -> None:
@@ -47,12 +46,9 @@ def _read_rows(options: ExamplesOptions) -> Split:
         fields["data.csv"] = "TABLE"
     fields["data.classes"] = fields["data.csv"]  # this command has no option for them
     with misplaced.without_reading_options(), renaming_field(fields), encodings.without_option("data.csv"):
-        labels = [*(options.earlier or {}).get("--label", ()), options.label]
         source = sources.of_values({"data": {**data, "peers": options.number}})
-        resolved = resolve(source, [ConfigChange("data.label", label, "--label") for label in labels], _ENTRY)
+        resolved = resolve(source, [ConfigChange("data.label", options.label, "--label")], _ENTRY)
         release_questions.check_table(experiment.own_table(resolved.config), seed=None)
         split = experiment.split_of(resolved.config, seed=None)
-    for warning in protection.warnings(resolved):
-        layout.say(f"warning: {warning}")
     table_notes.say_columns(resolved.config, brief=True)
     return split

@@ -20,7 +20,7 @@ from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError
-from p2p_labeldp.experiment import preparation, stronger_noise
+from p2p_labeldp.experiment import preparation
 from p2p_labeldp.experiment.real_round import learner_start, public_round, tolerated_colluders
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup
@@ -186,7 +186,6 @@ class FinishedLabels(FinishedKind):
         manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
         plan = learner_start.with_signed_clusters(source, plan, manifest)
         prepared = public_round.prepare_deployed(plan, signed=learner_start.clustering_of(manifest))
-        prepared = stronger_noise.applied(prepared, source.resolved)
         prepared = tolerated_colluders.adopt_signed_threshold(prepared, manifest)
         parameters = prepared.deployed_parameters
         differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(parameters, name)]

@@ -33,8 +33,6 @@ _OF_FINDING = ("kind", "text", "column", "answer", "open", "reads_labels")  # it
 
 def main(options: LookOptions) -> None:
     """Reads the table, and prints its columns, its problems and the command with which to continue."""
-    if options.table.earlier_labels:
-        layout.say(f"warning: --label: a round has one label, so only {options.table.label!r} is used; give it once")
     choices = options.table.choices()
     for name in (name for name in choices.keep if name in choices.leave_out):
         layout.say(f"warning: --keep has no effect on {name!r}, because it is left out too; give only one")
@@ -55,10 +53,6 @@ def _examine(options: LookOptions) -> tuple[Look, str | None]:
     label = found.label
     if label is None:
         return found, None
-    other_labels = [name for name in map(found.rows.find, options.table.earlier_labels) if name and name != label]
-    if other_labels:  # as in a run
-        choices = dataclasses.replace(choices, leave_out=(*other_labels, *choices.leave_out))
-        found = found.again(choices)
     found, answered = ready_command.previewed(found, choices)
     if answered is None:
         return found, None

@@ -10,7 +10,7 @@ from p2p_labeldp.cli.options.manifest_file import ROUND_KEY_BYTES, ROUND_KEY_SUF
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.usage.manifest import CreateOptions
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.experiment import PreparedRun, config_checks, mixed_columns, stronger_noise
+from p2p_labeldp.experiment import PreparedRun, config_checks, mixed_columns
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network.options import keys_in
 from p2p_labeldp.protocol import manifest as manifests
@@ -39,7 +39,6 @@ def main(options: CreateOptions) -> None:
 def _prepare(options: CreateOptions) -> PreparedRun:
     """Fits the clusters and plans the noise, and says what weakens the round."""
     prepared = public_round.prepare_deployed(options.round)
-    prepared = stronger_noise.applied(prepared, options.source.resolved)
     options.source.announce(prepared, layout.say)
     config_checks.check_deployable(prepared.config)
     for note in config_checks.printed_majority_notes(prepared.config):

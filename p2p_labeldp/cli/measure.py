@@ -12,12 +12,14 @@ from p2p_labeldp import measuring
 from p2p_labeldp.accounting import remaining_pool
 from p2p_labeldp.cli.options import data_source, size_sweep
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
+from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.usage.measure import MeasureOptions
 from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.changes import as_options
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import effort, peer_plan, saved_rows, suggested_run
 from p2p_labeldp.measuring.output import captions, printed_answer, printed_tables, result_files, size_choice
@@ -37,7 +39,9 @@ def main(options: MeasureOptions) -> None:
     with answers.refusing("steps", sizes=sizes, **source.options):  # errors name the option, and not its key
         engines.check_peers(options.engine, options.peers)
         if source.config.data.csv is not None:
-            table_notes.read_aloud(source.config, say=not options.quiet, brief=not options.verbose)
+            with table_notes.asking():
+                screen = Screen(quiet=options.quiet, verbose=options.verbose)
+                JobRequest(settings=source.resolved, listener=screen).check_table()
         use = Use("measure", engine=options.engine)
         unused_keys.refuse_saved(source.resolved, use)  # first, because only this error has the remedy
         settings = _settings(options)

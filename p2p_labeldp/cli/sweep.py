@@ -5,10 +5,12 @@ from pathlib import Path
 
 from p2p_labeldp.api.sweeps import SavedSweep, run_and_save
 from p2p_labeldp.cli.output import answers, progress, table_notes
+from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.usage.sweep import SweepOptions
 from p2p_labeldp.config.saved_sweeps import SAVED
 from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.errors import LabelDPError, TransportError
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.sweeping.computing import varied_tables
 from p2p_labeldp.sweeping.computing.plan import SweepPlan, plan_of
@@ -40,8 +42,9 @@ def _read_tables(options: SweepOptions) -> None:
     """Prints the notes of each table that a point has."""
     for prefix, config in varied_tables.each(options.points).items():
         if config.data.csv is not None:
-            with varied_tables.naming(prefix):
-                table_notes.read_aloud(config, say=not options.quiet, brief=not options.verbose, prefix=prefix)
+            with varied_tables.naming(prefix), table_notes.asking(prefix):
+                screen = Screen(quiet=options.quiet, verbose=options.verbose)
+                JobRequest(settings=options.points.first, listener=screen).with_config(config).check_table(prefix)
 
 
 def _about_files(options: SweepOptions, finished: SavedSweep) -> list[layout.TextSection]:

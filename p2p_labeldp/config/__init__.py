@@ -7,12 +7,12 @@ parameter would be ignored.
 - ``fields``: allowed values of a field, and the base class of sections
 - ``sections``: the whole configuration and its shorter sections, with every field documented
 - ``data``, ``clusters``, ``mechanism``, ``conditions``, ``updates``: the long sections of these names
-- ``resolver``: decides which value wins; ``entry_points`` has the differences between commands and functions
+- ``resolver``: decides which value wins; ``entry_points`` lists the jobs that ask it
 - ``sources``, ``changes``: its input, which is a file or a saved run, and what the user has typed
-- ``conflicts``, ``column_lists``: two typed values for one setting, and lists of columns that add up
-- ``resolved``, ``origins``, ``lost_values``: its result, with the origin of every value, and those that were replaced
-- ``protection``: restores a replaced value that protects more, by the table in ``directions``
-- ``hidden_columns``, ``pipelines``: the same for columns, and for the settings of the other pipeline
+- ``conflicts``: refuses values that contradict each other; ``column_lists``: the lists of columns, which add up
+- ``resolved``, ``origins``: its result, with the origin of every value
+- ``hidden_columns``: keeps a column hidden that a file or saved run hides
+- ``protection``: refuses a protection that a use cannot give; ``pipelines``: the settings of the other pipeline
 - ``table_preview``: finds out which of the hidden columns a table has
 - ``reading``: ``load`` and the hash; ``text_files`` reads what users have written, and ``spellings`` single values
 - ``saved_runs``, ``repeats``: the files of a saved run, and what its repeat takes over

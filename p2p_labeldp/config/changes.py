@@ -14,10 +14,12 @@ from p2p_labeldp.errors import ConfigurationError
 EXCLUSIVE = {
     "mechanism.flip_probability": "mechanism.target_epsilon",
     "mechanism.target_epsilon": "mechanism.flip_probability",
+    CLUSTERS.key: CLUSTER_SIZE.key,
+    CLUSTER_SIZE.key: CLUSTERS.key,
     "data.name": "data.csv",
     "data.csv": "data.name",
 }
-"""Pairs of keys that exclude each other: an override of one removes the other."""
+"""Pairs of keys that exclude each other: a typed value of one removes the other from the source."""
 OVERRIDE_FORM = "use section.key=value, as in data.peers=100"
 _RULES = {key: field.rule for key, field in walk(Config)}
 
@@ -62,12 +64,11 @@ def parsed(override: str) -> ConfigChange:
 def as_options(overrides: Iterable[str]) -> list[str]:
     """Returns the words of a command that has these values of ``--set``, with the option of each common setting."""
     options = {setting.key: setting.option for setting in SETTINGS}
-    excluded = {**EXCLUSIVE, CLUSTERS.key: CLUSTER_SIZE.key, CLUSTER_SIZE.key: CLUSTERS.key}
     words: dict[str, list[str]] = {}
     for override in overrides:
         key, value, *_ = parsed(override)
         words.pop(key, None)  # a later value replaces an earlier one, and as options the two would be refused
         if value is not None:
-            words.pop(excluded.get(key, ""), None)
+            words.pop(EXCLUSIVE.get(key, ""), None)
         words[key] = [options[key], str(value)] if key in options and value is not None else ["--set", override]
     return [word for setting in words.values() for word in setting]

@@ -8,6 +8,7 @@ import msgspec
 from p2p_labeldp.config.fields import Section, Truth, Whole
 from p2p_labeldp.errors import ConfigurationError
 
+MINIMUM_SIZE = "clusters.minimum_size"
 USUAL_MINIMUM_SIZE = 20
 
 
@@ -31,9 +32,9 @@ class Clusters(Section, frozen=True, kw_only=True):
     size: Annotated[int | None, Whole(at_least=2)] = None
     """Number of members of each cluster, as with ``--cluster-size``. No cluster is smaller, and most have a few members
     more. Equal rows that fill two clusters or more are divided at random; see
-    docs/guide/tables.md#choose-the-size-of-the-clusters. On the command line, it replaces the ``count`` of a file, and
-    its ``minimum_size`` unless the release is private. For a real round, choose it above the minimum size, so that a
-    cluster can do without some peers that never join."""
+    docs/guide/tables.md#choose-the-size-of-the-clusters. A typed size replaces the ``count`` of a file and lowers its
+    ``minimum_size``, except in a private release, which refuses both. For a real round, choose it above the minimum
+    size, so that a cluster can do without some peers that never join."""
 
     pixels: Annotated[bool, Truth()] = False
     """Whether to cluster an image set by its pixels as they are. Otherwise each pixel is standardised, so that one near
@@ -52,7 +53,7 @@ def check_minimum(size: int | None, minimum_size: int) -> None:
     if size is not None and minimum_size > size:
         raise ConfigurationError(
             f"{minimum_size} given, but the clusters are to have {size} members; leave it out, or raise their size",
-            field="clusters.minimum_size",
+            field=MINIMUM_SIZE,
         )
 
 
@@ -66,22 +67,17 @@ def check_one_of(size: object, count: object, *, count_name: str) -> None:
         )
 
 
-def settle(clusters: dict[str, Any], *, overridden: Mapping[str, str]) -> None:
-    """Lets an override of the size or the count replace what a file says about the clusters, and refuses conflicts.
+def check_size(clusters: Mapping[str, Any]) -> None:
+    """Refuses values of the section that contradict its size. A ``Clusters`` cannot tell them from its defaults."""
+    check_one_of(clusters.get("size"), clusters.get("count"), count_name="clusters.count")
+    check_minimum(clusters.get("size"), clusters.get("minimum_size", 0))
 
-    ``clusters`` has the values of the section, and is changed. ``overridden`` has the user's name of each typed key.
+
+def fit_minimum_to_size(clusters: dict[str, Any], *, is_given: bool) -> None:
+    """Lowers the minimum of a source to a typed size. ``clusters`` has the values of the section, and is changed.
+
+    A minimum that the user has not given can stem from a smaller size, so it also rises to the usual one.
     """
-    given = {key for key, value in clusters.items() if value is not None}
-    typed = {key for key in given if f"clusters.{key}" in overridden}
-    if "size" not in given:
-        return
-    if "count" in typed and "size" not in typed:
-        del clusters["size"]
-        return
-    if "size" in typed and "count" not in typed:
-        clusters.pop("count", None)
-    if "size" in typed and "minimum_size" in given - typed:
-        # The minimum also protects the peers of a real round, so a file's higher one is kept as far as possible.
-        clusters["minimum_size"] = min(clusters["size"], max(clusters["minimum_size"], USUAL_MINIMUM_SIZE))
-    check_one_of(clusters["size"], clusters.get("count"), count_name=overridden.get("clusters.count", "clusters.count"))
-    check_minimum(clusters["size"], clusters.get("minimum_size", 0))
+    if clusters.get("size") is not None and "minimum_size" in clusters:
+        minimum = clusters["minimum_size"] if is_given else max(clusters["minimum_size"], USUAL_MINIMUM_SIZE)
+        clusters["minimum_size"] = min(minimum, clusters["size"])

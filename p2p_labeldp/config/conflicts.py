@@ -1,90 +1,94 @@
-"""Decides what happens if the user types two values for one setting.
+"""Refuses values that contradict each other, because the user could rely on the one that is not used.
 
-That is an error, because the user could rely on the value that is not used. Only where ``entry_points`` allows it
-does the later value win, with a warning. Columns that are left out add up instead.
+These are two typed values for one setting. In a private release, they are also a typed value and another key of the
+user's file that it would displace, as a flip probability displaces an epsilon.
 """
 
+import itertools
 import reprlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-from p2p_labeldp.common_settings import FLIP
-from p2p_labeldp.config import column_lists
+from p2p_labeldp.common_settings import CLUSTER_SIZE, FLIP
 from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
+from p2p_labeldp.config.clusters import MINIMUM_SIZE, check_one_of
 from p2p_labeldp.config.column_lists import LEAVE_OUT
 from p2p_labeldp.config.entry_points import EntryPoint
-from p2p_labeldp.config.origins import ValueOrigin
-from p2p_labeldp.config.resolved import LostValue
-from p2p_labeldp.errors import ConfigurationError
-
-_REMEDY = "give only one"
-
-
-def settled(changes: Sequence[ConfigChange], entry: EntryPoint) -> tuple[list[ConfigChange], list[LostValue]]:
-    """Returns the changes to apply, and the values that a later change replaces. Refuses other conflicts."""
-    applied: list[ConfigChange] = []
-    lost: list[LostValue] = []
-    latest: dict[str, ConfigChange] = {}
-    for change in changes:
-        earlier = latest.get(change.key)
-        if change.value is None and earlier is not None and earlier.name:
-            continue  # removing a key replaces no option or argument
-        if change.key == LEAVE_OUT:
-            change = column_lists.added_to(earlier, change)
-        elif change.value is not None:
-            for rival in _take_rivals(change, latest):
-                _refuse_unless_released(rival, change, entry)
-                if rival.value is not None:
-                    lost.append(_lost(rival, change))
-        latest[change.key] = change
-        applied.append(change)
-    return applied, lost
+from p2p_labeldp.config.origins import GIVEN
+from p2p_labeldp.config.resolved import Resolved
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.user_io.remedies import Wording
 
 
-def _take_rivals(change: ConfigChange, latest: dict[str, ConfigChange]) -> list[ConfigChange]:
-    """Returns the earlier changes that this one replaces, and removes them from ``latest``."""
-    rivals = []
-    same_key = latest.pop(change.key, None)
-    if same_key is not None and same_key.value != change.value:
-        rivals.append(same_key)
-    excluded = latest.pop(EXCLUSIVE.get(change.key, ""), None)
-    if excluded is not None:
-        rivals.append(excluded)
-    return rivals
+def check_typed(changes: Sequence[ConfigChange], entry: EntryPoint) -> None:
+    """Refuses two values for one key, and values for two keys that exclude each other."""
+    by_key_first = sorted(changes, key=lambda change: bool(change.name))  # so that an error names the option
+    for one, other in itertools.combinations(by_key_first, 2):
+        are_rivals = other.key == EXCLUSIVE.get(one.key)
+        if (one.is_varied or other.is_varied) and (are_rivals or one.key == other.key):
+            varied, fixed = (one, other) if one.is_varied else (other, one)
+            problem = f"it is varied, but {fixed.written} decides it too; leave one of them out"
+            raise ConfigurationError(problem, field=varied.key)
+        if one.key == other.key and not _agree(one, other):
+            raise _typed_twice(one, other, entry)
+        if are_rivals and one.value is not None and other.value is not None:
+            _refuse_rivals(one, other, entry)
 
 
-def _lost(earlier: ConfigChange, later: ConfigChange) -> LostValue:
-    return LostValue(
-        key=earlier.key,
-        value=earlier.value,
-        origin=ValueOrigin.TYPED,
-        written=earlier.written,
-        rival=later.written,
-        remedy=_REMEDY,
-        warning=f"{earlier.written} has no effect, because {later.written} replaces it; {_REMEDY}",
-        change=earlier,
-    )
+def _agree(one: ConfigChange, other: ConfigChange) -> bool:
+    if one.key == LEAVE_OUT:  # columns that are left out add up, unless one value is to leave out none
+        return bool(one.value) == bool(other.value)
+    first, second = (list(value) if isinstance(value, tuple) else value for value in (one.value, other.value))
+    return bool(first == second)
 
 
-def _refuse_unless_released(earlier: ConfigChange, later: ConfigChange, entry: EntryPoint) -> None:
-    """Refuses two values for one setting, unless the entry point lets the later one win."""
-    if entry.is_command and earlier.name == later.name:  # an option that is typed twice is like two items of --set
-        return
-    names = [one.name for one in (earlier, later) if one.name]
-    if len(names) < 2 and set(names) <= {*entry.weaker, *entry.stronger}:
-        return
-    is_same_key = earlier.key == later.key
-    if earlier.value is None and not (entry.is_command and is_same_key):
-        return
-    if not is_same_key:
-        flip, epsilon = (earlier, later) if earlier.key == FLIP.key else (later, earlier)
-        by_key = "--set " if entry.is_command else ""
-        raise flip_with_epsilon(flip.name or flip.key, epsilon.name or by_key + epsilon.key)
+def _typed_twice(one: ConfigChange, other: ConfigChange, entry: EntryPoint) -> ConfigurationError:
+    if not other.name:
+        return ConfigurationError(f"both {one.written} and {other.written} given; give only one", field=one.key)
     if entry.is_command:
-        problem = f"{later.value} given, but also --set {earlier.written}, which is the same setting; {_REMEDY}"
-        raise ConfigurationError(problem, field=later.name)
-    earlier_name = earlier.name or f"settings[{earlier.key!r}]"
-    raise two_values((later.name, later.value), (earlier_name, earlier.value))
+        value = ",".join(other.value) if isinstance(other.value, list) else other.value
+        problem = f"{value} given, but also --set {one.written}, which is the same setting; give only one"
+        return ConfigurationError(problem, field=other.name)
+    return two_values((other.name, other.value), (one.name or f"settings[{one.key!r}]", one.value))
+
+
+def _refuse_rivals(one: ConfigChange, other: ConfigChange, entry: EntryPoint) -> None:
+    if other.key in (FLIP.key, CLUSTER_SIZE.key):
+        one, other = other, one
+    name = one.name or one.key
+    rival = other.name or ("--set " if entry.is_command else "") + other.key
+    if one.key == FLIP.key:
+        raise flip_with_epsilon(name, rival)
+    if one.key == CLUSTER_SIZE.key:
+        with renaming_field({one.key: name}):
+            check_one_of(one.value, other.value, count_name=other.name or other.key)
+    raise ConfigurationError(f"given together with {rival}, which names other data; leave one of them out", field=name)
+
+
+def check_displaced(resolved: Resolved) -> None:
+    """Refuses a typed value that displaces another key which the user gave in the source."""
+    source = resolved.source
+    for change, key in _displaced(resolved):
+        if key not in resolved.names and source.origins.get(key) in GIVEN:
+            typed = change.value if key == MINIMUM_SIZE else None
+            remedy = Wording(f"add --set {key}={typed or 'none'}", python=f"set {key} to {typed}")
+            problem = f"{change.value!r} given, but {source.described} has {key}={source.get(key)}"
+            raise ConfigurationError(
+                resolved.entry.reader(f"{problem}; leave it out, or " + remedy + " to replace that"),
+                field=change.name or change.key,
+            )
+
+
+def _displaced(resolved: Resolved) -> Iterator[tuple[ConfigChange, str]]:
+    """Yields each typed value with another key of the source, whose value it has removed or lowered."""
+    source = resolved.source
+    for change in resolved.changes:
+        if change.value is None or change.key not in EXCLUSIVE:
+            continue
+        if source.get(EXCLUSIVE[change.key]) is not None:
+            yield change, EXCLUSIVE[change.key]
+        if change.key == CLUSTER_SIZE.key and (source.get(MINIMUM_SIZE) or 0) > resolved.config.clusters.minimum_size:
+            yield change, MINIMUM_SIZE
 
 
 def flip_with_epsilon(flip: str, epsilon: str) -> ConfigurationError:

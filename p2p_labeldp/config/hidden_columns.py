@@ -3,7 +3,7 @@
 The features of a round are public, so a column that the settings no longer name would be published with its true
 values. Two rules prevent that:
 
-- A private release leaves out whatever the user has left out or given as a label, in the source or in the call.
+- A private release leaves out whatever the user's file or saved run leaves out, or has as its label.
 - A repeat leaves out whatever its saved run had and did not publish, also with a seed. It takes that from the saved
   columns, because the settings lack the columns that the program left out, and those of a real round lack all.
 
@@ -15,7 +15,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.column_lists import KEEP, LABEL, LEAVE_OUT, as_list
 from p2p_labeldp.config.origins import GIVEN, ValueOrigin, with_value
 from p2p_labeldp.config.resolved import Resolved
@@ -51,8 +50,7 @@ def applied(resolved: Resolved) -> Resolved:
 
 
 def _stays_hidden(column: _Hidden, resolved: Resolved) -> bool:
-    can_publish = resolved.entry.releases or resolved.entry.prepares_release
-    return resolved.is_private or (can_publish and column.holds_with_seed)
+    return resolved.is_private or (resolved.entry.releases and column.holds_with_seed)
 
 
 def _with_kept_columns(resolved: Resolved) -> Resolved:
@@ -75,9 +73,7 @@ def _with_kept_columns(resolved: Resolved) -> Resolved:
 def _preview(resolved: Resolved) -> TablePreview | None:
     from p2p_labeldp.config import table_preview  # only now, because it is slow to import
 
-    data = resolved.config.data
-    header = resolved.source.header
-    return table_preview.of_header(header, data) if header else table_preview.of(data)
+    return table_preview.of(resolved.config.data)
 
 
 def _without(columns: Sequence[_Hidden], resolved: Resolved) -> Resolved:
@@ -99,8 +95,6 @@ def warnings(resolved: Resolved) -> Iterator[str]:
     for name in dict.fromkeys([*_typed_names(resolved, KEEP), *of_file]):
         if name in left_out:
             yield f"{KEEP} has no effect on {name!r}, because it is left out too; " + _way_back(name, resolved)
-    for change in _emptying_in_vain(resolved):
-        yield f"{change.written} has no effect, because left-out columns add up; name only those to leave out"
 
 
 def _returning_columns(resolved: Resolved) -> list[_Hidden]:
@@ -126,19 +120,16 @@ def _returning_columns(resolved: Resolved) -> list[_Hidden]:
 
 
 def _hidden_by_user(resolved: Resolved) -> Iterator[_Hidden]:
-    """Yields the names that the user has given as a label or left out, in the source or in the call."""
+    """Yields the names that the source has as its label or leaves out."""
     source = resolved.source
     saved = source.saved
-    reasons = {LEAVE_OUT: (f"{source.described} leaves it out", "you have left it out")}
-    if resolved.config.data.csv is not None or source.header:  # other data have no names of columns
-        reasons = {LABEL: (f"it is the label of {source.described}", "you gave it as a label too"), **reasons}
-    for key, (of_source, _) in reasons.items():
+    reasons = {LEAVE_OUT: f"{source.described} leaves it out"}
+    if resolved.config.data.csv is not None:  # other data have no names of columns
+        reasons = {LABEL: f"it is the label of {source.described}", **reasons}
+    for key, reason in reasons.items():
         origin = source.origins.get(key, ValueOrigin.DEFAULT)
         for name in _names_in(source.get(key)) if origin in GIVEN else ():
-            yield _Hidden(name, of_source, origin, holds_with_seed=saved is not None)
-    for key, (_, of_call) in reasons.items():
-        for name in _typed_names(resolved, key):
-            yield _Hidden(name, of_call, ValueOrigin.TYPED)
+            yield _Hidden(name, reason, origin, holds_with_seed=saved is not None)
     for name in saved.columns.trial_only if saved and saved.columns else ():
         yield _Hidden(name, "you had hidden it before the saved trial", ValueOrigin.SAVED_RUN)
 
@@ -186,16 +177,6 @@ def _typed_names(resolved: Resolved, key: str) -> list[str]:
 def _names_in(value: object) -> list[str]:
     """A value that was replaced has never been checked, so it can have other items than names."""
     return [name for name in as_list(value) if isinstance(name, str) and name]
-
-
-def _emptying_in_vain(resolved: Resolved) -> Iterator[ConfigChange]:
-    """Yields each change that empties the list of left-out columns, although an option or an earlier one adds to it."""
-    changes = [change for change in resolved.as_typed if change.key == LEAVE_OUT]
-    for position, change in enumerate(changes):
-        stronger = [other for index, other in enumerate(changes) if other.name or index < position]
-        columns = {name for other in stronger for name in _names_in(other.value)}
-        if not change.value and columns.intersection(resolved.config.data.leave_out):
-            yield change
 
 
 def _by_reason(columns: Sequence[_Hidden]) -> dict[str, list[str]]:

@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
 from p2p_labeldp.config import protection, uses
 from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange, parsed
 from p2p_labeldp.config.data import ROWS_IN_PYTHON
@@ -29,7 +28,6 @@ from p2p_labeldp.user_io.remedies import Wording, with_options
 _RULES = {key: field.rule for key, field in walk(Config)}
 _VALUES = (0.1, 20, 2, 1000, True, "resampling", "masked_counts", ("text",), "0" * 64)
 """A key is tried with those of these values that its rule allows, because the user's value may be in other units."""
-_RIVALS = {**EXCLUSIVE, CLUSTERS.key: CLUSTER_SIZE.key, CLUSTER_SIZE.key: CLUSTERS.key}
 _COMPANIONS = {
     "data.csv": "data.label=COLUMN",
     "topology.path": "topology.kind=file",
@@ -94,7 +92,7 @@ class RefusedInvocation:
         return self._tried(key, values or _values_for(key), usable, is_varied=is_varied)
 
     def _tried(self, key: str, values: Sequence[Any], usable: Sequence[Use], *, is_varied: bool) -> Fit:
-        rivals = [one for one in self._known_changes if one.key in (key, _RIVALS.get(key))]
+        rivals = [one for one in self._known_changes if one.key in (key, EXCLUSIVE.get(key))]
         others = [one for one in self._known_changes if one not in rivals]
         replaced = next((one.name or one.key for one in rivals if one.value is not None), "")
         if key == "data.label" and replaced and not is_varied:  # a table is refused without that option

@@ -54,7 +54,7 @@ class Judge(Protocol):
 class AnyKey:
     """The judge for a file that is read before the command is known."""
 
-    entry = ENTRY_POINTS["load()"]
+    entry = ENTRY_POINTS["load"]
 
     def has(self, key: str) -> bool:
         return key in _KEYS

@@ -8,7 +8,6 @@ give most of what is asked for labels, because they protect the label too. So th
 from collections.abc import Iterable
 
 from p2p_labeldp.common_settings import CLUSTERS, EPSILON, FLIP
-from p2p_labeldp.config import directions
 from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.origins import flat, value_of, with_value
 from p2p_labeldp.config.resolved import Resolved
@@ -49,7 +48,7 @@ def carried_to_updates(resolved: Resolved) -> Resolved:
         value = value_of(resolved.config, key)
         default = value_of(resolved.config, counterpart)
         is_open = key in resolved.given and counterpart not in resolved.given
-        if is_open and directions.protects_more(counterpart, value, than=default):
+        if is_open and value is not None and value < default:
             warning = f"private updates take {key}={value} for {counterpart}, because it protects more than {default:g}"
             resolved = resolved._replace(
                 config=with_value(resolved.config, counterpart, value),
@@ -72,7 +71,7 @@ def check_labels(resolved: Resolved) -> list[str]:
     """Refuses settings of private updates in a round of labels, or returns the warning of them."""
     entry = resolved.entry
     saved = resolved.source.saved
-    if saved is not None and saved.is_of_updates and (entry.releases or entry.is_command):
+    if saved is not None and saved.is_of_updates and entry.command:
         problem = f"the saved run {saved.name} is one of private updates, which keep the features secret"
         raise ConfigurationError(f"{problem}; repeat it with `federate`", field="configuration")
     has_updates = resolved.config.updates != Updates() or asks_for_updates(resolved.source, resolved.changes)

@@ -5,35 +5,12 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from p2p_labeldp.config import sources
-from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
+from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.entry_points import ENTRY_POINTS, EntryPoint
 from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, flat, value_of, with_value
 from p2p_labeldp.config.sections import Config
-
-
-class LostValue(NamedTuple):
-    """A value of the source or of the call that another one has replaced.
-
-    Args:
-        key: Its key.
-        value: The value.
-        origin: Where it came from.
-        written: What a message calls it.
-        rival: What a message calls the value that has replaced it.
-        remedy: How the user can get the rival, if this value is restored.
-        warning: What to say if it stays lost; empty if that needs no warning.
-        change: The change that had the value; None for one of the source.
-    """
-
-    key: str
-    value: Any
-    origin: ValueOrigin
-    written: str
-    rival: str
-    remedy: str
-    warning: str
-    change: ConfigChange | None = None
+from p2p_labeldp.user_io.remedies import plainly
 
 
 class Resolved(NamedTuple):
@@ -44,13 +21,10 @@ class Resolved(NamedTuple):
         origins: The origin of each value, by its key.
         source: What the user has started from.
         entry: The command or function. Its pipeline is decided.
-        changes: What the user has typed, in the order in which it was applied, and with lists joined.
+        changes: What the user has typed, once for each key, and with lists joined.
         as_typed: The same before that, from which the settings can be merged again.
-        lost: The values that others have replaced.
-        warnings: One sentence for each value that applies although another would have replaced it, and the warnings
-            of ``trial_only``.
-        restored: The keys of those values.
-        notes: Sentences on the columns that stay hidden for that reason.
+        warnings: Sentences on the values that ``carried`` and ``trial_only`` name.
+        notes: Sentences on the columns that stay hidden although the settings no longer name them.
         trial_only: The hidden columns that are features, because this is no private release.
         carried: The keys of the other pipeline whose protection this one gives too.
         seed: Seed of all random choices. None takes them from the operating system.
@@ -60,12 +34,10 @@ class Resolved(NamedTuple):
     config: Config
     origins: Mapping[str, ValueOrigin]
     source: sources.ConfigSource = sources.ConfigSource({}, {})
-    entry: EntryPoint = ENTRY_POINTS["run()"]
+    entry: EntryPoint = ENTRY_POINTS["run"]._replace(reader=plainly)  # a bare configuration has keys, and no options
     changes: tuple[ConfigChange, ...] = ()
     as_typed: tuple[ConfigChange, ...] = ()
-    lost: tuple[LostValue, ...] = ()
     warnings: tuple[str, ...] = ()
-    restored: frozenset[str] = frozenset()
     notes: tuple[str, ...] = ()
     trial_only: tuple[str, ...] = ()
     carried: frozenset[str] = frozenset()
@@ -86,8 +58,7 @@ class Resolved(NamedTuple):
     @property
     def is_private(self) -> bool:
         """Whether the settings are for a release that protects something. Bundled data are public, and so is a seed."""
-        can_release = self.entry.releases or self.entry.prepares_release
-        return can_release and self.has_own_rows and self.seed is None
+        return self.entry.releases and self.has_own_rows and self.seed is None
 
     @property
     def given(self) -> set[str]:
@@ -127,12 +98,6 @@ class Resolved(NamedTuple):
         )
 
     def origins_json(self, final: Config) -> str:
-        """Returns a run's ``origins.json``.
-
-        What differs in its ``final`` configuration is a lost value that applies after all, or the program's choice.
-        """
+        """Returns a run's ``origins.json``. What differs in its ``final`` configuration is the program's choice."""
         changed = {key: ValueOrigin.CHOSEN for key in KEYS if value_of(final, key) != value_of(self.config, key)}
-        for lost in self.lost:
-            if lost.key in changed and lost.key in EXCLUSIVE and lost.value == value_of(final, lost.key):
-                changed |= {lost.key: lost.origin, EXCLUSIVE[lost.key]: ValueOrigin.DEFAULT}
         return json.dumps({**self.origins, **changed}, indent=2) + "\n"

@@ -4,34 +4,28 @@ Each line of this list replaces the values of those above it:
 
 1. The defaults of the keys.
 2. The source: a bundled configuration, a user's file or a saved run.
-3. The ``defaults`` of the entry point. They replace nothing in a saved run, and no smaller epsilon of a user's file.
-4. Its ``weaker`` options or arguments.
-5. The items of ``--set`` or ``settings``, in their order. One that removes a key replaces no option or argument.
-6. All other options and arguments. ``conflicts`` refuses most of them beside another typed value for their setting.
-7. In a private release, a value of the user's that protects more, unless a typed value of its own key has replaced it
-   in the source; see ``protection``.
+3. What the user has typed: options and ``--set``, or arguments and ``settings``.
 
-What depends on the data is chosen later, and only if the origin allows it; see ``experiment.default_count``.
+``conflicts`` refuses the cases that this order leaves open. Only columns that are left out add up instead; see
+``column_lists`` and ``hidden_columns``. What depends on the data is chosen later, and only if the origin allows it; see
+``experiment.default_count``.
 """
 
-import itertools
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
 
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP, SETTINGS
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, SETTINGS
 from p2p_labeldp.config import (
     clusters,
     column_lists,
     conflicts,
-    directions,
+    hidden_columns,
     infinite_epsilon,
     key_checks,
-    lost_values,
     pipelines,
     pixels,
-    protection,
     repeats,
     spellings,
     tolerated_loss,
@@ -39,7 +33,7 @@ from p2p_labeldp.config import (
 from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
 from p2p_labeldp.config.entry_points import EntryPoint
 from p2p_labeldp.config.hint_checks import RefusedInvocation
-from p2p_labeldp.config.origins import KEYS, ValueOrigin, flat, value_of, with_value
+from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, flat, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.sources import ConfigSource
@@ -58,40 +52,39 @@ def resolve(
     Raises:
         ConfigurationError: A key is unknown, a value is not allowed, or two changes contradict each other.
     """
-    resolved = merged(source, changes, entry, seed=seed)
-    resolved = _with_seed(resolved)
-    return protection.applied(resolved)
+    resolved = _with_seed(merged(source, changes, entry, seed=seed))
+    if resolved.is_private:
+        conflicts.check_displaced(resolved)
+    if resolved.is_private and resolved.entry.pipeline == "updates":
+        resolved = pipelines.carried_to_updates(resolved)
+    return hidden_columns.applied(resolved)
 
 
 def merged(source: ConfigSource, changes: Iterable[ConfigChange], entry: EntryPoint, *, seed: int | None) -> Resolved:
-    """Takes the steps 1 to 6. It issues no warning and reads no file, so a sweep can call it for each point."""
+    """Applies the changes to the source. It issues no warning and reads no file, so a sweep calls it for each point."""
     given = [change for change in changes if change.value is not None or not change.name]
-    _check_varied(given)
     call = call_of(source, given, entry)
     entry = call.entry
     key_checks.check_typed(given, call)
+    given = [_with_own_key(change, entry) for change in given]
+    conflicts.check_typed(given, entry)
 
-    joined = column_lists.with_lists_of(source, given)
-    ordered = _in_order(joined, entry)
-    applied, lost_in_call = conflicts.settled(ordered, entry)
+    applied = _one_for_each_key(column_lists.with_lists_of(source, given))
     names = {change.key: change.name or change.key for change in applied}
-
     tree = _copy(source.values)
     for change in (*repeats.removals(source, applied, entry), *applied):
         _apply(tree, change)
     with renaming_field(names if entry.is_command else {}):  # a function renames the fields of all its errors
         _refuse_infinite_epsilon(tree, call, seed)
         _check(tree, names, call)
-        typed = {key for key, _ in flat(tree) if key in names}
-        defaults = _defaults(tree, source, typed, entry)
-        for key, value in defaults.items():
-            _apply(tree, ConfigChange(key, value))
+        if CLUSTER_SIZE.key in names and clusters.MINIMUM_SIZE not in names:
+            is_given = source.origins.get(clusters.MINIMUM_SIZE) in GIVEN
+            clusters.fit_minimum_to_size(tree.get("clusters", {}), is_given=is_given)
+        clusters.check_size(tree.get("clusters", {}))
         config = _built(tree, deployed=entry.deployed)
 
-    origins = _origins(tree, config, source, defaults, typed)
-    resolved = Resolved(config, origins, source, entry, changes=tuple(applied), as_typed=tuple(given), seed=seed)
-    lost_in_source = lost_values.of_source(resolved)
-    return resolved._replace(lost=(*lost_in_call, *lost_in_source))
+    origins = _origins(tree, config, source, names)
+    return Resolved(config, origins, source, entry, changes=tuple(applied), as_typed=tuple(given), seed=seed)
 
 
 def call_of(source: ConfigSource, changes: Sequence[ConfigChange], entry: EntryPoint) -> RefusedInvocation:
@@ -117,14 +110,6 @@ def _with_seed(resolved: Resolved) -> Resolved:
     return resolved
 
 
-def _check_varied(changes: Sequence[ConfigChange]) -> None:
-    """Refuses any other value for a setting that a sweep varies."""
-    for one, other in itertools.permutations(changes, 2):
-        if one.is_varied and other.key in (one.key, EXCLUSIVE.get(one.key)):
-            problem = f"it is varied, but {other.written} decides it too; leave one of them out"
-            raise ConfigurationError(problem, field=one.key)
-
-
 def _with_pipeline(entry: EntryPoint, source: ConfigSource, changes: Sequence[ConfigChange]) -> EntryPoint:
     """Lets the settings choose the pipeline, if the entry point serves both."""
     if entry.pipeline is not None:
@@ -133,13 +118,18 @@ def _with_pipeline(entry: EntryPoint, source: ConfigSource, changes: Sequence[Co
     return entry._replace(pipeline="updates" if is_of_updates else "labels")
 
 
-def _in_order(changes: Sequence[ConfigChange], entry: EntryPoint) -> list[ConfigChange]:
-    """Sorts the changes as the steps 4 to 6 do, and gives each option the key that it means in this round."""
-    by_key = [change for change in changes if not change.name]
-    named = [change._replace(key=entry.key_of_option(change.key)) for change in changes if change.name]
-    weaker = [change for change in named if change.name in entry.weaker]
-    others = [change for change in named if change.name not in entry.weaker]
-    return [*weaker, *by_key, *others]
+def _with_own_key(change: ConfigChange, entry: EntryPoint) -> ConfigChange:
+    """An option or argument can set another key in some jobs, as ``--peers`` does for a learner."""
+    return change._replace(key=entry.key_of_option(change.key)) if change.name else change
+
+
+def _one_for_each_key(changes: Iterable[ConfigChange]) -> list[ConfigChange]:
+    """Joins the changes of a key, which agree. Messages then name its option or argument, if it has one."""
+    by_key: dict[str, ConfigChange] = {}
+    for change in sorted(changes, key=lambda change: change.key not in column_lists.KEYS and bool(change.name)):
+        earlier = by_key.get(change.key)
+        by_key[change.key] = column_lists.added_to(earlier, change) if change.key == column_lists.LEAVE_OUT else change
+    return list(by_key.values())
 
 
 def _copy(raw: Mapping[str, Any], depth: int = 8) -> dict[str, Any]:
@@ -181,29 +171,6 @@ def _check(tree: dict[str, Any], names: Mapping[str, str], call: RefusedInvocati
     if isinstance(tree.get("data"), dict):
         tree["data"] = spellings.like_options(tree["data"])
     key_checks.check(tree, names, call)
-    clusters.settle(tree.get("clusters", {}), overridden=names)
-
-
-def _defaults(tree: Mapping[str, Any], source: ConfigSource, typed: set[str], entry: EntryPoint) -> dict[str, Any]:
-    """Returns those defaults of the entry point that apply."""
-    values = dict(flat(tree))
-    kept = set(typed)
-    if source.saved is not None:
-        kept.update(entry.defaults)
-    if entry.needs_target and FLIP.key in values:  # a typed epsilon would have removed the flip probability
-        kept.discard(EPSILON.key)
-    if FLIP.key in typed or _has_smaller_epsilon(source, values, entry):
-        kept.add(EPSILON.key)
-    if CLUSTER_SIZE.key in values:  # the size decides the default of the minimum
-        kept.add(lost_values.MINIMUM_SIZE)
-    return {key: default for key, default in entry.defaults.items() if key not in kept}
-
-
-def _has_smaller_epsilon(source: ConfigSource, values: Mapping[str, Any], entry: EntryPoint) -> bool:
-    """Returns whether the user's file has a smaller epsilon than the entry point's default."""
-    is_in_file = source.origins.get(EPSILON.key) is ValueOrigin.FILE
-    default = entry.defaults.get(EPSILON.key)
-    return is_in_file and directions.protects_more(EPSILON.key, values.get(EPSILON.key), than=default)
 
 
 def _built(tree: Mapping[str, Any], *, deployed: bool) -> Config:
@@ -217,17 +184,12 @@ def _built(tree: Mapping[str, Any], *, deployed: bool) -> Config:
 
 
 def _origins(
-    tree: Mapping[str, Any], config: Config, source: ConfigSource, defaults: Mapping[str, Any], typed: set[str]
+    tree: Mapping[str, Any], config: Config, source: ConfigSource, typed: Collection[str]
 ) -> dict[str, ValueOrigin]:
-    """Returns the origin of every value. Each step replaces some of those before it."""
+    """Returns the origin of every value."""
     origins = dict.fromkeys(KEYS, ValueOrigin.DEFAULT)
-    for key, _ in flat(tree):
-        origins[key] = source.origins.get(key, ValueOrigin.DEFAULT)
     if source.origins.get(CLUSTERS.key) is ValueOrigin.CHOSEN and config.clusters.size is None:
         origins[CLUSTERS.key] = ValueOrigin.CHOSEN
-    for key in defaults:
-        if source.get(key) != value_of(config, key):
-            origins[key] = ValueOrigin.DEFAULT
-    for key in typed:
-        origins[key] = ValueOrigin.TYPED
+    for key, _ in flat(tree):
+        origins[key] = ValueOrigin.TYPED if key in typed else source.origins.get(key, ValueOrigin.DEFAULT)
     return origins

@@ -20,16 +20,12 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 class ConfigSource(NamedTuple):
-    """The ``values`` of a configuration by section, and the ``origins`` that they have if nothing replaces them.
-
-    ``header`` has the names of the features in a Python caller's frame, which no file can show.
-    """
+    """The ``values`` of a configuration by section, and the ``origins`` that they have if nothing replaces them."""
 
     values: Mapping[str, Any]
     origins: Mapping[str, ValueOrigin]
     text: str = ""
     saved: SavedSettings | None = None
-    header: tuple[str, ...] = ()
 
     @property
     def is_table(self) -> bool:
@@ -109,6 +105,7 @@ def _of_saved_run(saved: SavedSettings) -> ConfigSource:
         key_checks.check(saved.values, (), hints.AnyKey())
         origins = guessed_origins(msgspec.convert(saved.values, Config))
         origins.pop("clusters.count", None)  # it can have been suggested
+        origins.pop("data.name", None)  # it has no default, but can be that of a bundled configuration
     origins = {key: ValueOrigin.SAVED_RUN if origin in GIVEN else origin for key, origin in origins.items()}
     return ConfigSource(saved.values, origins, saved=saved)
 

@@ -60,11 +60,6 @@ def of(data: Data) -> TablePreview | None:
         return None
 
 
-def of_header(names: Sequence[str], data: Data) -> TablePreview:
-    """Returns the preview of a Python caller's frame. It has no cells, so it can only look up names."""
-    return TablePreview(Rows.of_header(names), data)
-
-
 def choices_of(data: Data) -> Choices:
     """Returns the options for reading the table of a configuration."""
     return Choices(**{option.name: getattr(data, option.name) for option in fields(Choices)})

@@ -13,10 +13,9 @@ from collections.abc import Sequence
 import numpy as np
 from msgspec.structs import replace
 
-from p2p_labeldp.config import Config, protection, unused_keys
+from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.origins import with_value
-from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import copies
@@ -39,7 +38,6 @@ from p2p_labeldp.experiment import (
     planned_margin,
     preparation,
     release_check,
-    stronger_noise,
     suggested_clusters,
 )
 from p2p_labeldp.experiment.division import PeerOrigin
@@ -61,7 +59,6 @@ def make(
     has_fixed_count: bool = True,
     shards_return: bool = False,
     count_is_given: bool = False,
-    resolved: Resolved | None = None,
 ) -> DeploymentPlan:
     """Creates all keys and assigns the peers to containers.
 
@@ -79,12 +76,10 @@ def make(
         has_fixed_count: False if the number of clusters in ``chosen`` was suggested.
         shards_return: Whether the platform brings back a shard that is missing, so that waiting for it pays.
         count_is_given: Whether the user gave the number of clusters, which a bundled configuration also has.
-        resolved: The settings with the values that others have replaced, of which one can protect more.
 
     Raises:
         ConfigurationError: The deployment is impossible.
     """
-    resolved = resolved or Resolved.guessed(chosen)
     prepared = _prepare_round(chosen, peers, examples)
     examples = _shuffle_examples(prepared, examples)
     clusters = _assign_clusters(prepared, examples)
@@ -95,7 +90,6 @@ def make(
         hosts = hosts(_bytes_of_a_member(prepared, examples), losses.shards_needed())
     if not any(parsed(setting).key.endswith(".minimum_size") for setting in settings):
         prepared = peer_limits.with_raised_minimum(prepared, shards=len(hosts))
-    prepared = stronger_noise.applied(prepared, resolved)
     limits = peer_limits.of_round(prepared, sizes, colluders)
     learner_key = secure().to_hex()
     address = Address(id_of(learner_key), learner, LEARNER_PORT)
@@ -106,7 +100,7 @@ def make(
     # Another processor could find other clusters of a given size, so the learner gets these ones.
     has_size = chosen.clusters.size is not None or bool(prepared.division_note)
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None and not has_size
-    warnings = _warnings(prepared, resolved, sizes, colluders)
+    warnings = _warnings(prepared, sizes, colluders)
     margin = planned_margin.announcement(prepared)
     smallest = int(prepared.sizes.min())
     return DeploymentPlan(
@@ -265,11 +259,10 @@ def _trust_settings(colluders: int, enrolment_key: bytes) -> list[str]:
     return [*tolerated, f'policy.enrolment_key="{enrolment_key.hex()}"']  # without quotes, an id could be a number
 
 
-def _warnings(prepared: PreparedRun, resolved: Resolved, sizes: Sequence[int], colluders: int) -> tuple[str, ...]:
-    about_noise = protection.noise_warnings(resolved, prepared.config)
+def _warnings(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> tuple[str, ...]:
     with_real_sizes = dataclasses.replace(prepared, sizes=np.array(sizes))  # those of given examples can differ
     early = release_check.check(with_real_sizes)
-    warnings = [*about_noise, *peer_limits.refusal_warnings(prepared, sizes, colluders), *early]
+    warnings = [*peer_limits.refusal_warnings(prepared, sizes, colluders), *early]
     return tuple(map(str, warnings))
 
 

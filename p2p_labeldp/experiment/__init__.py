@@ -18,9 +18,10 @@ gets there from ``run_experiment``, and a real round or a study from ``real_roun
 
 Before a round:
 
+- ``request``: what a command or a Python caller asks of a job, as one object; ``listener``: how they hear of its work
+- ``run_plan``: decides what the request of a run has left open; ``default_engine`` chooses the engine for a command
 - ``preparation``: turns a configuration into all that an engine needs; ``config_checks`` refuses impossible settings
 - ``configured_data``: reads and caches the table or data set of a configuration, and holds out rows
-- ``stronger_noise``: lets the prepared round decide between a given flip probability and a given epsilon
 - ``release_check``: the check before any label is released; ``repeat_check`` compares a repeat with its saved run
 - ``early_warnings``: the warnings of a result that are known before its round
 - ``smallest_roster``: the size that decides delta, also where chance decides the sizes

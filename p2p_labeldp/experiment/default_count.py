@@ -9,7 +9,6 @@ from collections.abc import Callable
 
 from p2p_labeldp.common_settings import CLUSTERS
 from p2p_labeldp.config import Config, known, load
-from p2p_labeldp.config.lost_values import MINIMUM_SIZE
 from p2p_labeldp.config.origins import ValueOrigin, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sources import bundled_file
@@ -45,7 +44,8 @@ def is_suggested(
         table: The configured table, if it has been read.
     """
     config = resolved.config
-    if CLUSTERS.key in resolved.given or config.clusters.size is not None:
+    is_bare = not resolved.source.values  # a ``Config`` without its source cannot show which values were left open
+    if is_bare or CLUSTERS.key in resolved.given or config.clusters.size is not None:
         return False
     if resolved.source.is_table:
         return True
@@ -95,20 +95,6 @@ def _note_bundled_count(resolved: Resolved, note: Callable[[str], None]) -> None
         )
 
 
-def within_restored_minimum(resolved: Resolved, note: Callable[[str], None]) -> Config:
-    """Lowers a given number of clusters that would be refused only because ``protection`` has restored a minimum."""
-    config = resolved.config
-    clusters = config.clusters
-    if MINIMUM_SIZE not in resolved.restored or CLUSTERS.key not in resolved.given or clusters.size is not None:
-        return config
-    peers = len(configured_data.split_of(config, seed=resolved.seed).train_labels)
-    most = max(peers // clusters.minimum_size, 1)
-    if clusters.count <= most:
-        return config
-    note(f"{counted(clusters.count, 'cluster')} would be below the minimum size, so there are {most}; ask for fewer")
-    return with_value(config, CLUSTERS.key, most)
-
-
 def suggested(config: Config, split: Split, *, engine: str | None, file_bytes: int | None = None) -> int:
     """Returns the number that ``suggested_clusters.suggest`` would give, without fitting the clusters."""
     if engine is None:
@@ -136,5 +122,10 @@ def with_suggested(
 ) -> Config:
     """Returns the configuration with the ``suggested`` number. Refuses a table that is too small for one cluster."""
     split = configured_data.split_of(config, seed=seed, table=table)
+    return with_suggested_for(config, split, engine=engine, file_bytes=file_bytes)
+
+
+def with_suggested_for(config: Config, split: Split, *, engine: str | None, file_bytes: int | None = None) -> Config:
+    """Like ``with_suggested``, for rows that have been loaded."""
     config_checks.check_one_cluster(len(split.train_labels), config.clusters.minimum_size)
     return with_value(config, CLUSTERS.key, suggested(config, split, engine=engine, file_bytes=file_bytes))

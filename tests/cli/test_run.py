@@ -84,10 +84,9 @@ def test_epsilon_without_flips_is_infinite_in_words(capsys):
 
 
 @pytest.mark.medium
-def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
-    flip, target = ("--set", "mechanism.flip_probability=0.25"), ("--set", "mechanism.target_epsilon=0.5")
-    assert {c["flip_probability"] for c in result(capsys, *ONE_CLUSTER, *target, *flip)["clusters"]} == {0.25}
-    assert all(0.49 < c["epsilon"] <= 0.5 for c in result(capsys, *ONE_CLUSTER, *flip, *target)["clusters"])
+def test_a_typed_flip_probability_replaces_the_epsilon_of_a_bundled_configuration(capsys):
+    flip = ("--set", "mechanism.flip_probability=0.25")
+    assert {c["flip_probability"] for c in result(capsys, *ONE_CLUSTER, *flip)["clusters"]} == {0.25}
 
 
 def test_the_demo_ends_with_the_other_two_commands_of_the_readme(capsys, tmp_path, monkeypatch):

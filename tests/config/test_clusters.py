@@ -17,7 +17,7 @@ def configured(in_file, *overrides):
     [
         ({"count": 5, "minimum_size": 20}, ["size=10"], 10, 10),
         ({"count": 5, "minimum_size": 20}, ["size=50"], 50, 20),
-        ({"count": 1, "minimum_size": 3}, ["size=50"], 50, 20),
+        ({"count": 1, "minimum_size": 3}, ["size=50"], 50, 3),
         ({"minimum_size": 40}, ["size=30"], 30, 30),
         ({"minimum_size": 40}, ["size=50"], 50, 40),
         ({}, ["size=30", "minimum_size=5"], 30, 5),

@@ -213,8 +213,8 @@ def test_flip_probability_and_target_exclude_each_other():
 def test_override_of_flip_or_target_removes_the_other():
     flip = load("breast-cancer", ["mechanism.flip_probability=0.1"]).mechanism
     assert (flip.flip_probability, flip.target_epsilon) == (0.1, None)
-    both = load("breast-cancer", ["mechanism.flip_probability=0.1", "mechanism.target_epsilon=2"]).mechanism
-    assert (both.flip_probability, both.target_epsilon) == (None, 2.0)
+    target = load("cluster-sizes", ["mechanism.target_epsilon=2"]).mechanism
+    assert (target.flip_probability, target.target_epsilon) == (None, 2.0)
 
 
 def test_only_a_topology_from_a_file_has_a_path():

@@ -4,6 +4,7 @@ The settings are drawn with a fixed seed, until each command has had every key t
 key is tested without a change here, and a new entry point fails until ``support/settings/entries.py`` has it.
 
 A second test draws two values of each protective key, and sends them by two routes into each entry point that releases.
+A typed value must replace that of a file, and two typed values must be refused.
 ``test_every_route_of_columns.py`` draws labels, left-out columns and repeats.
 """
 
@@ -16,13 +17,12 @@ import pytest
 from support import depth
 from support.features import needs
 from support.settings import drawn_settings, entries, workspace
-from support.settings.drawn_settings import TABLE, config_of, with_effect
+from support.settings.drawn_settings import PROTECTIVE, TABLE, config_of, with_effect
 from support.settings.entries import ENTRIES, FILE, PIPE
 from support.settings.stopped_calls import FIELDS, outcome_of, values_of
 
-from p2p_labeldp.common_settings import EPSILON, FLIP, PEERS, QUORUM, SETTINGS
-from p2p_labeldp.config import protection, resolver, uses
-from p2p_labeldp.config.directions import DIRECTIONS, NEUTRAL, protects_more
+from p2p_labeldp.common_settings import PEERS, QUORUM, SETTINGS
+from p2p_labeldp.config import conflicts, resolver, uses
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
@@ -63,20 +63,7 @@ class Route(NamedTuple):
 def expected_values(entry, route, found):
     """Returns the configuration that a route must give. All allowed differences between entry points are here."""
     row = ENTRY_POINTS[entry.row]
-    stored = dict(route.stored)
-    if route.data in (FILE, PIPE):
-        # The drawn flip probabilities are far from those of the default epsilon, on either side.
-        protects_better = stored.get(EPSILON.key, 1) < 1 or stored.get(FLIP.key, 0) > 0.4
-        defaults = dict(row.defaults)
-        if protects_better or FLIP.key in route.typed:
-            defaults.pop(EPSILON.key, None)
-        if "clusters.size" in stored | route.typed:
-            defaults.pop(MINIMUM, None)
-        if row.releases and "data.csv" in stored:  # a private release keeps what protects more
-            usual = values_of(config_of(without(stored | route.typed, defaults)))
-            defaults = without(defaults, [key for key in defaults if protects_more(key, stored.get(key), usual[key])])
-        stored |= defaults
-    given = stored | route.typed
+    given = route.stored | route.typed
     config = config_of(given)
     values = values_of(config)
     if row.deployed and config.resamples and "mechanism.tolerated_loss" not in given:
@@ -89,7 +76,12 @@ def expected_values(entry, route, found):
     has_typed_minimum = MINIMUM in route.typed or "policy.minimum_size" in route.typed
     if entry.command == "deploy" and config.clusters.size and not has_typed_minimum:
         values[MINIMUM] = max(values[MINIMUM], found[MINIMUM])  # it raises the minimum, for a smaller delta
-    if row.is_command and entry.command == "learner" and route.by_name and QUORUM.key in route.typed:
+    if (
+        isinstance(entry, entries.Command)
+        and entry.command == "learner"
+        and route.by_name
+        and QUORUM.key in route.typed
+    ):
         is_hurried = config.exchange.deadlines.join is None and not config.exchange.patience_seconds(usual=600)
         if is_hurried:
             values["exchange.deadlines.join"] = 600  # --peers promises them ten minutes to join
@@ -225,14 +217,13 @@ def test_every_route_gives_the_same_configuration(command, pipeline, seed):
 
 
 def two_routes(entry, use, values, key, pair):
-    """Yields calls that give both values, or only the stronger one in a file, with the weakest that may apply."""
-    weaker, stronger = pair
+    """Yields calls that give both values, or only one in a file, with the one that must apply; None for a refusal."""
     name = NAMES.get(key)
     engine = {"engine": use.engine} if use.engine and entry.takes("engine") else {}
     if entry.name == "run()" and "clusters.size" not in values:
         values = {"clusters.count": 2} | values
-    for first, second in ((stronger, weaker), (weaker, stronger)):
-        # A typed value replaces that of a source, so it may weaken it.
+    for first, second in (pair, pair[::-1]):
+        yield entry.call(FILE, file=values | {key: first}, **engine), first
         yield entry.call(FILE, file=values | {key: first}, settings={key: second}, **engine), second
         if name:
             yield entry.call(FILE, file=values | {key: first}, **{name: second}, **engine), second
@@ -241,16 +232,14 @@ def two_routes(entry, use, values, key, pair):
         typed = {} if entry.takes_source else with_effect(without(values, TABLE), use_of(use, data))
         typed = without(typed, ["updates.public_table"])
         twice = {key: first, f"{key} ": second}  # a key is read without its spaces
-        of_load = second if entry.name == "run()" else stronger
-        yield entry.call(data, file=values, settings=typed | twice, **engine), of_load
+        yield entry.call(data, file=values, settings=typed | twice, **engine), None
         if name:
-            yield entry.call(data, file=values, settings=typed | {key: first}, **{name: second}, **engine), stronger
+            yield entry.call(data, file=values, settings=typed | {key: first}, **{name: second}, **engine), None
         if name and isinstance(entry, entries.Command):  # the option is typed twice
-            yield entry.call(data, file=values, settings=typed, **{name: [first, second]}, **engine), stronger
-    yield entry.call(FILE, file=values | {key: stronger}, **engine), stronger
+            yield entry.call(data, file=values, settings=typed, **{name: [first, second]}, **engine), None
 
 
-def weakened(entry, use, values, key, pair, called):
+def wrong_winners(entry, use, values, key, pair, called):
     """Yields the calls whose round has the wrong one of two values. Adds the entry to ``called`` if one has a round."""
     if key.startswith("data.") and not entry.takes_source:
         return  # the rows of such a learner have no labels, so none are held out
@@ -260,7 +249,7 @@ def weakened(entry, use, values, key, pair, called):
         called.add(entry.name)
         applied = outcome.values[key]
         needs_more_noise = key == SIGMA and applied is None  # for a given central epsilon
-        if not (applied == wanted or protects_more(key, applied, than=wanted) or needs_more_noise):
+        if wanted is None or not (applied == wanted or needs_more_noise):
             yield f"{key} is {applied!r}, and not {wanted!r}\n    {call}"
 
 
@@ -272,7 +261,7 @@ def releasing(command, pipeline):
 def faults_of_conflicts(command, pipeline, seed, called):
     for conflict in drawn_settings.in_conflict(command, pipeline, seed):
         for entry in releasing(command, pipeline):
-            yield from weakened(entry, *conflict, called)
+            yield from wrong_winners(entry, *conflict, called)
 
 
 @pytest.mark.slow
@@ -280,7 +269,7 @@ def faults_of_conflicts(command, pipeline, seed, called):
 @pytest.mark.usefixtures("_files")
 @pytest.mark.parametrize("seed", depth.cases(range(3), usual=[0]))
 @pytest.mark.parametrize(("command", "pipeline"), RELEASING)
-def test_of_two_values_the_more_protective_applies_unless_the_weaker_was_typed_for_its_key(command, pipeline, seed):
+def test_a_typed_value_replaces_that_of_a_file_and_two_typed_values_are_refused(command, pipeline, seed):
     called = set()
     found = list(faults_of_conflicts(command, pipeline, seed, called))
     if found:
@@ -291,8 +280,8 @@ def test_of_two_values_the_more_protective_applies_unless_the_weaker_was_typed_f
 @pytest.mark.slow
 @needs("forked peers")
 @pytest.mark.usefixtures("_files")
-def test_without_the_comparison_the_weaker_value_would_apply(monkeypatch):
-    monkeypatch.setattr(protection, "applied", lambda resolved: resolved)
+def test_without_the_refusal_one_of_two_typed_values_would_apply(monkeypatch):
+    monkeypatch.setattr(conflicts, "check_typed", lambda changes, entry: None)
     assert next(faults_of_conflicts("run", "labels", 0, set())).startswith("data.test_share is")
 
 
@@ -306,14 +295,10 @@ def test_no_function_drops_a_key_that_protects_before_the_resolver_sees_it(name,
     monkeypatch.setattr(resolver, "merged", stop)
     entry = ENTRIES[name]
     for data in entry.tables:
-        for key in DIRECTIONS:
+        for key in (*PROTECTIVE, "data.label", "data.leave_out"):
             call = entry.call(data, settings={"updates.local_rate": 0.5, key: 1})  # a sweep varies the first
             if call is not None:
                 assert key in outcome_of(call).error, call
-
-
-def test_every_key_has_a_direction_or_is_neutral():
-    assert sorted([*DIRECTIONS, *NEUTRAL]) == sorted(FIELDS)
 
 
 def test_every_entry_point_has_a_driver():

@@ -11,7 +11,7 @@ import pytest
 from support.settings.entries import Call
 from support.settings.stopped_calls import outcome_of
 
-from p2p_labeldp import ConfigurationError, federate, load, run, simulate
+from p2p_labeldp import federate, load, run, simulate
 from p2p_labeldp.cli import main
 from p2p_labeldp.experiment.real_round import public_round
 
@@ -50,7 +50,6 @@ def published(line, out="out"):
         ("--set data.leave_out=height", "age smoker"),
         ("--set data.leave_out=[]", "age height smoker"),
         ("--set data.leave_out=none", "age height smoker"),
-        ("--set data.leave_out=height --set data.leave_out=none", "age smoker"),
         ("--set data.leave_out=height --keep income", "age income smoker"),
         ("--set data.keep=income", "age height smoker"),
         ("--csv fewer.csv --label smoker --set data.leave_out=[]", "age height"),
@@ -70,8 +69,21 @@ def test_labels_of_saved_runs_stay_hidden_in_every_repeat(capsys):
     assert published("second --keep ill", "fifth") == [*NUMBERS, "ill"]
 
 
-def test_a_typed_label_stays_hidden_if_another_replaces_it():
-    assert published("t.csv --label ill --set data.label=smoker") == NUMBERS
+@pytest.mark.parametrize(
+    "line",
+    [
+        "run t.csv --label ill --set data.label=smoker",
+        "run t.csv --label ill --leave-out height --set data.leave_out=[]",
+        "run t.csv --label ill --set data.leave_out=height --set data.leave_out=none",
+        "look t.csv --label ill --label smoker",
+        "compare t.csv --label ill --label smoker",
+        "examples t.csv --label ill --label smoker --out people",
+        "learner fewer.csv --classes no,yes --label smoker --label ill",
+    ],
+)
+def test_no_typed_value_brings_back_a_column_that_another_one_hides(line, capsys):
+    assert main(line.split()) == 2
+    assert "give only one" in capsys.readouterr().err
 
 
 def test_a_seeded_run_gets_only_warnings(capsys):
@@ -81,16 +93,10 @@ def test_a_seeded_run_gets_only_warnings(capsys):
 
 
 def test_a_private_repeat_leaves_out_what_was_hidden_before_its_seeded_trial(capsys):
-    assert published("t.csv --label ill --label smoker --seed 1", "trial") == [*NUMBERS, "ill"]
+    assert published("mine.toml --label smoker --seed 1", "trial") == ["age", "height", "ill"]
     capsys.readouterr()
-    assert published("trial --csv t.csv") == NUMBERS  # naming the table drops the saved seed
+    assert published("trial --csv t.csv") == ["age", "height"]  # naming the table drops the saved seed
     assert "'ill' is left out, because you had hidden it before the saved trial" in capsys.readouterr().err
-
-
-@pytest.mark.parametrize("first", ["--leave-out height", "--set data.leave_out=height"])
-def test_an_empty_list_is_not_ignored_in_silence(first, capsys):
-    assert "height" not in published(f"t.csv --label ill {first} --set data.leave_out=[]")
-    assert "data.leave_out=[] has no effect" in capsys.readouterr().err
 
 
 SETTINGS = {"data.label": "smoker", "data.leave_out": ["height"]}
@@ -122,23 +128,19 @@ def test_python_brings_a_column_back_as_its_warning_says():
     assert "income" in simulate("mine.toml", settings={"data.keep": ["income"], "data.leave_out": []}).reading.features
 
 
-@pytest.mark.parametrize("label", ["smoker", "absent", None])
-def test_a_label_in_settings_that_is_no_feature_of_a_frame_changes_nothing(label):
-    with pytest.warns(UserWarning, match=r"data\.label has no effect beside data"):
-        done = simulate(pd.read_csv("fewer.csv"), label="smoker", settings={"data.label": label})
+@pytest.mark.parametrize("label", ["smoker", None])
+def test_a_label_in_settings_that_agrees_with_the_argument_changes_nothing(label):
+    done = simulate(pd.read_csv("fewer.csv"), label="smoker", settings={"data.label": label})
     assert done.result.columns.public == ["age", "height"]
 
 
-def test_private_updates_refuse_a_label_in_settings_beside_a_frame():
-    with pytest.raises(ConfigurationError, match=r"data\.label applies to files"):
-        federate(pd.read_csv("t.csv"), label="smoker", settings={"data.label": "ill"})
-
-
-@pytest.mark.parametrize("trial", ["compare(", "measure(", "sweep(vary={'epsilon': [1, 2]}, "])
+@pytest.mark.parametrize(
+    "function", ["simulate(", "federate(", "compare(", "measure(", "sweep(vary={'epsilon': [1, 2]}, "]
+)
 @pytest.mark.parametrize("data", ["'t.csv'", "frame.assign(smoker=frame.ill[::-1].to_numpy())"])
-def test_a_trial_in_python_says_that_the_label_in_its_settings_is_a_feature(trial, data):
-    messages = outcome_of(Call(f"{trial}data={data}, label='smoker', settings={{'data.label': 'ill'}})")).messages
-    assert sum("'ill' is no longer hidden" in message for message in messages) == 1
+def test_another_label_in_settings_is_refused(function, data):
+    error = outcome_of(Call(f"{function}data={data}, label='smoker', settings={{'data.label': 'ill'}})")).error
+    assert "data.label" in error
 
 
 def test_overrides_of_load_add_up():
@@ -184,22 +186,10 @@ def test_a_piped_table_may_have_a_hidden_column_or_lack_it(table):
 
 
 @pytest.mark.parametrize("trial", ["compare", "measure", "sweep --vary epsilon=1,2"])
-@pytest.mark.parametrize("data", ["study.toml", "t.csv --label ill"])
-def test_a_trial_says_that_a_private_run_would_lack_one_of_its_features(trial, data):
+def test_a_trial_says_that_a_private_run_would_lack_one_of_its_features(trial):
     Path("mine.toml").rename("study.toml")
-    messages = outcome_of(Call(f"{trial} {data} --label smoker")).messages
+    messages = outcome_of(Call(f"{trial} study.toml --label smoker")).messages
     assert sum(message.startswith("warning: 'ill' is no longer hidden") for message in messages) == 1
-
-
-@pytest.mark.parametrize("command", ["look", "compare --trials 2"])
-def test_a_suggested_run_leaves_out_the_first_of_two_labels(command, capsys):
-    assert main(f"{command} t.csv --label ill --label smoker".split()) == 0
-    assert "run t.csv --label smoker --leave-out ill" in capsys.readouterr().out
-
-
-def test_a_learner_refuses_a_table_with_the_first_of_two_labels():
-    outcome = outcome_of(Call("learner fewer.csv --classes no,yes --label smoker --label ill"))
-    assert "the table has the column 'smoker'" in outcome.error
 
 
 def test_the_page_and_a_result_in_python_name_the_columns():

@@ -14,7 +14,6 @@ import pytest
 
 from p2p_labeldp import ConfigurationError, federate, load, open_round, release_labels, run, simulate
 from p2p_labeldp.cli import main
-from p2p_labeldp.config.origins import value_of
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import release_check, run_round
@@ -131,10 +130,8 @@ def test_deployment_from_a_pipe_gives_its_learner_the_text(pipe):
     assert Path("round/round.toml").read_text() == text
 
 
-def test_none_replaces_no_argument_and_names_no_mechanism(frame, monkeypatch):
-    settings = {"mechanism.target_epsilon": None, "mechanism.kind": None}
-    mechanism = opened(monkeypatch, frame[["age"]], epsilon=0.2, settings=settings).config.mechanism
-    assert (mechanism.target_epsilon, mechanism.kind) == (0.2, "resampling")
+def test_none_names_no_mechanism(frame, monkeypatch):
+    assert opened(monkeypatch, frame[["age"]], settings={"mechanism.kind": None}).config.mechanism.kind == "resampling"
 
 
 def test_python_keeps_every_value_of_a_saved_run():
@@ -211,59 +208,72 @@ def test_too_little_noise_gives_way_to_a_given_epsilon():
     assert updates_of("", "more than updates.sigma=0", epsilon=1.0, settings={"updates.sigma": 0}).sigma is None
 
 
-def test_simulate_keeps_what_protects_more_in_a_file_unless_it_has_a_seed():
-    file = own_file("test_share = 0.0\n[clusters]\ncount = 3\nminimum_size = 40")
-    with pytest.warns(UserWarning, match="of the file applies|3 clusters would be below the minimum size"):
-        result = simulate(file).result
-    assert (result.peers, min(cluster.size for cluster in result.clusters) >= 40) == (100, True)
-    with pytest.warns(UserWarning, match="of the file has no effect"):
-        assert simulate(file, seed=0).result.peers == 80
+@pytest.mark.parametrize("seed", [None, 0])
+@pytest.mark.filterwarnings("ignore:anyone who knows the seed")
+def test_no_default_argument_replaces_a_value_of_a_file(seed):
+    file = own_file("test_share = 0.0\n[clusters]\ncount = 2\nminimum_size = 40\n[mechanism]\ntarget_epsilon = 1.5")
+    done = simulate(file, seed=seed)
+    assert (done.result.peers, round(done.epsilon, 2)) == (100, 1.5)
+    assert min(cluster.size for cluster in done.result.clusters) >= 40
 
 
-@pytest.mark.parametrize(
-    ("in_file", "typed", "expected"),
-    [
-        ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01", {"target_epsilon": 0.5, "flip_probability": None}),
-        ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.45", {"target_epsilon": None, "flip_probability": 0.45}),
-        ("[mechanism]\nflip_probability = 0.45", "--epsilon 2", {"target_epsilon": None, "flip_probability": 0.45}),
-        ("[mechanism]\nflip_probability = 0.9", "--epsilon 2", {"target_epsilon": 2, "flip_probability": None}),
-        ("[mechanism]\nflip_probability = 0.01", "--epsilon 0.5", {"target_epsilon": 0.5, "flip_probability": None}),
-        ("[mechanism]\nflip_probability = 0.45", "--epsilon 2 --mechanism uniform_rr", {"target_epsilon": 2}),
-        ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01 --seed 1", {"flip_probability": 0.01}),
-        ("[clusters]\nminimum_size = 40", "--cluster-size 24", {"minimum_size": 40, "size": 40}),
-        ("[clusters]\nminimum_size = 40", "--cluster-size 24 --seed 1", {"minimum_size": 24, "size": 24}),
-    ],
-)
-def test_another_setting_cannot_weaken_a_file(in_file, typed, expected):
-    published(f"run {own_file(in_file)} {typed} --engine population")
+DISPLACED = [
+    ("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01", {"target_epsilon": None, "flip_probability": 0.01}),
+    ("[mechanism]\nflip_probability = 0.45", "--epsilon 2", {"target_epsilon": 2, "flip_probability": None}),
+    ("[clusters]\nminimum_size = 40", "--cluster-size 24", {"minimum_size": 24, "size": 24}),
+    ("[clusters]\ncount = 1", "--cluster-size 24", {"minimum_size": 20, "size": 24}),
+    ("[clusters]\nsize = 40", "--clusters 3", {"count": 3}),
+]
+
+
+def saved_settings(line):
+    published(line)
     saved = json.loads(Path("out/config.json").read_text())
-    assert expected.items() <= (saved["mechanism"] | saved["clusters"]).items()
+    return saved["mechanism"] | saved["clusters"]
 
 
-@pytest.mark.parametrize(
-    ("in_file", "typed"),
-    [("[mechanism]\ntarget_epsilon = 0.5", "--flip 0.01"), ("[clusters]\nminimum_size = 40", "--cluster-size 24")],
-)
-def test_the_remedy_of_a_restored_value_works(in_file, typed, capsys):
+@pytest.mark.parametrize(("in_file", "typed", "expected"), DISPLACED)
+def test_a_private_release_refuses_to_displace_another_key_until_that_is_typed_too(in_file, typed, expected, capsys):
     line = f"run {own_file(in_file)} {typed} --engine population"
-    assert main(line.split()) == 0
-    [remedy] = re.findall(r"applies, because .*, add (--set \S+)", capsys.readouterr().err)
-    assert main(f"{line} {remedy}".split()) == 0
-    assert "applies, because" not in capsys.readouterr().err
+    assert main(f"{line} --out out".split()) == 2
+    assert not Path("out").exists()
+    [remedy] = re.findall(r"given, but the file has .*, or add (--set \S+)", capsys.readouterr().err)
+    assert expected.items() <= saved_settings(f"{line} {remedy}").items()
+
+
+@pytest.mark.parametrize(("in_file", "typed", "expected"), DISPLACED)
+def test_with_a_seed_the_typed_value_wins(in_file, typed, expected):
+    assert expected.items() <= saved_settings(f"run {own_file(in_file)} {typed} --seed 1 --engine population").items()
+
+
+def test_a_size_keeps_a_smaller_minimum_of_the_file():
+    file = own_file("[clusters]\nminimum_size = 22")
+    assert saved_settings(f"run {file} --cluster-size 30 --engine population")["minimum_size"] == 22
 
 
 @pytest.mark.parametrize(
-    ("argument", "setting", "key", "expected"),
+    ("name", "key", "value"),
+    [("by-hand", "clusters.minimum_size", 20), ("cluster-sizes", "mechanism.flip_probability", 0.1)],
+)
+def test_a_bundled_configuration_gives_a_private_table_no_less_than_the_defaults(name, key, value):
+    table = {"data.csv": "t.csv", "data.label": "ill", "data.peers": 80, "clusters.count": 2}
+    with pytest.raises(ConfigurationError, match="comes from a bundled configuration"):
+        simulate(name, settings=table)
+    assert simulate(name, settings={**table, key: value}).result.peers == 80
+
+
+@pytest.mark.parametrize(
+    ("argument", "setting"),
     [
-        ({"epsilon": 0.2}, {"mechanism.target_epsilon": 2.0}, "mechanism.target_epsilon", 0.2),
-        ({"epsilon": 0.2}, {"mechanism.flip_probability": 0.01}, "mechanism.target_epsilon", 0.2),
-        ({"adversary": "malicious"}, {"exchange.adversary": "curious"}, "exchange.adversary", "malicious"),
+        ({"epsilon": 0.2}, {"mechanism.target_epsilon": 2.0}),
+        ({"epsilon": 0.2}, {"mechanism.target_epsilon": None}),
+        ({"epsilon": 0.2}, {"mechanism.flip_probability": 0.01}),
+        ({"adversary": "malicious"}, {"exchange.adversary": "curious"}),
     ],
 )
-def test_a_real_round_opens_with_the_stronger_of_two_values(frame, monkeypatch, argument, setting, key, expected):
-    with pytest.warns(UserWarning, match="applies, because it protects more"):
-        config = opened(monkeypatch, frame[["age"]], **argument, settings=setting).config
-    assert value_of(config, key) == expected
+def test_a_real_round_does_not_open_with_two_values(frame, monkeypatch, argument, setting):
+    with pytest.raises(ConfigurationError, match="leave one of them out"):
+        opened(monkeypatch, frame[["age"]], **argument, settings=setting)
 
 
 @pytest.mark.parametrize("release", [simulate, release_labels])

@@ -94,7 +94,6 @@ EXCEPTIONS = {
         ("config.conflicts.", "--set", ANYONE),
         ("data.user_tables.disclosure.disclosure_warnings._as_argument", "keep= settings=", ANYONE),
         ("optional.updates.consent._refusal", "--public-table public=", DEPLOYING),
-        ("config.lost_values.", "--set epsilon= flip=", ANYONE),
         ("experiment.repeat_check._other_table", "--csv --seed", ANYONE),
         ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "run()"),
         ("config.scopes.", "--engine --flip --pool --set --shards engine= pool= sizes= updates.budget", ANYONE),

@@ -4,6 +4,7 @@ import gc
 import itertools
 from collections import Counter
 from contextlib import nullcontext
+from dataclasses import replace
 
 import numpy as np
 import pandas as pd
@@ -13,7 +14,7 @@ from p2p_labeldp import compare, experiment, load, sweep
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.experiment import configured_data, fitted_clusters, run_experiment, shared_work, training
+from p2p_labeldp.experiment import configured_data, fitted_clusters, shared_work, training
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.sweeping.computing import one_run, order
@@ -59,10 +60,10 @@ def calls(monkeypatch):
 
 def without_sharing(monkeypatch):
     """Lets every run of a sweep do all the work of the command ``run``."""
-    whole_run = run_experiment.prepare_and_run
+    whole_run = experiment.run
     monkeypatch.setattr(shared_work, "sharing", nullcontext)
     monkeypatch.setattr(
-        run_experiment, "prepare_and_run", lambda *args, needs_all_views, **kwargs: whole_run(*args, **kwargs)
+        experiment, "run", lambda request, **named: whole_run(replace(request, is_in_series=False), **named)
     )
 
 

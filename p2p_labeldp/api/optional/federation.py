@@ -147,7 +147,7 @@ def federate(
         for name, value in (("y", y), ("public", public)):
             if value is not None:
                 raise ConfigurationError("given without X; add X, or leave it out", field=name)
-        resolved = source.resolved(changes, "federate()", classes=classes, seed=own_seed, engine=engine)
+        resolved = source.resolved(changes, "federate", classes=classes, seed=own_seed, engine=engine)
     else:
         resolved = _settings_for_rows(source, changes, public=public, seed=own_seed)
         X = without_left_out(X, resolved, label=source.label)
@@ -210,7 +210,7 @@ def _settings_for_rows(
         if key.startswith(("data.", table_split.PUBLIC_TABLE)) and key not in _KEYS_OF_ROWS:
             raise ConfigurationError(f"{key} applies to files; with X, use classes= and public=", field="settings")
     rows = sources.of_values({"data": {"csv": "X", "label": "y"}})
-    return resolve(rows, changes, ENTRY_POINTS["federate()"], seed=seed)
+    return resolve(rows, changes, ENTRY_POINTS["federate"], seed=seed)
 
 
 def _with_baselines(prepared: preparation.Prepared) -> Federated:

@@ -6,8 +6,8 @@ from functools import partial
 
 import typer
 
-from p2p_labeldp.cli.options import default_engine
 from p2p_labeldp.cli.output import next_commands, progress, table_notes
+from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.usage.federate import FederateOptions
 from p2p_labeldp.data.user_tables import UnsettledTable
 from p2p_labeldp.engines import table as engines
@@ -15,6 +15,8 @@ from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.events import Averaged, Event
+from p2p_labeldp.experiment import default_engine
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.optional.updates import (
     conclusion,
     experiment,
@@ -68,7 +70,9 @@ def _prepare(options: FederateOptions) -> Prepared:
     except UnsettledTable as exc:
         raise table_notes.unsettled(exc) from exc
     if options.fixed_engine is None and source.config.data.csv is not None:  # only now are the peers counted
-        engine, config = default_engine.choose_and_announce(source, options.use, peers=len(prepared.study))
+        request = JobRequest(settings=source.resolved, listener=Screen(quiet=options.quiet, verbose=options.verbose))
+        engine, request = default_engine.chosen(request, options.use, peers=len(prepared.study))
+        config = request.config
         if (engine, config) != (prepared.engine, source.config):
             prepared = prepare(source.resolved._replace(config=config), engine=engine)
     prepared.check_processes()

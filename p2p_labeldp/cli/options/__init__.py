@@ -4,7 +4,6 @@ Data and settings:
 
 - ``data_source``: chooses a configuration or a table
 - ``settings``: the options that are short ways to ``--set`` one key
-- ``default_engine``: what a command uses if the user names no engine
 - ``accounted_round``: the round that ``plan`` and ``account resampling`` are asked about
 - ``measuring``: what ``measure`` and ``audit`` share; ``size_sweep``: the sizes and the length of a measurement
 
@@ -20,5 +19,5 @@ Every command:
 
 - ``flattening``: gives Typer one parameter for each field of a dataclass of options
 - ``paths``: resolves the arguments that are paths; ``one_letter``: adds ``-o`` and ``-v``
-- ``misplaced``: what to type in place of an unknown option; ``repeated``: warns of an option that is given twice
+- ``misplaced``: what to type in place of an unknown option; ``repeated``: refuses two values for one option
 """

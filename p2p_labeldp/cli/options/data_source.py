@@ -126,6 +126,11 @@ class Subject:
         """Whether the rows are those of a user's table, wherever it was named."""
         return self.config.data.csv is not None
 
+    def refuse_keys(self, use: Use) -> None:
+        """Refuses at once what the command's function would refuse after its imports. That gives the warnings."""
+        with renaming_field(self.options):
+            protection.check(self.resolved, use)
+
     def check_keys(self, use: Use, say: Callable[[str], None] | None = None) -> None:
         """Refuses the given keys that have no effect, or warns of them through ``say``, by default on stderr."""
         with renaming_field(self.options):
@@ -164,24 +169,6 @@ class TableOptions:
     clusters: Clusters = None
     epsilon: Epsilon = None
     cluster_size: ClusterSize = None
-    earlier: Mapping[str, Sequence[str]] | None = None
-    """As in ``Options``."""
-
-    @property
-    def earlier_labels(self) -> Sequence[str]:
-        """The values of ``--label`` before its last one."""
-        return (self.earlier or {}).get("--label", ())
-
-    def with_earlier(self, changes: Sequence[ConfigChange]) -> list[ConfigChange]:
-        """Puts the earlier values of each option that was typed several times before its change."""
-        all_changes = []
-        for change in changes:
-            texts = (self.earlier or {}).get(change.name, ()) if change.value is not None else ()
-            for text in texts:
-                value = text if isinstance(change.value, str) else parsed(f"{change.key}={text}").value
-                all_changes.append(change._replace(value=value))
-            all_changes.append(change)
-        return all_changes
 
     def choices(self) -> Choices:
         """Returns the options for the reader of tables."""
@@ -233,9 +220,7 @@ class TableOptions:
             ConfigChange(f"data.{name}", value, of_table[f"data.{name}"])
             for name, value in {"csv": csv, **data}.items()
         ]
-        reading = self.with_earlier(reading)
-        settings = self.with_earlier(settings)
-        resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command].on(engine), seed=seed)
+        resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command].as_command().on(engine), seed=seed)
         return Subject(
             title=title,
             config=resolved.config,

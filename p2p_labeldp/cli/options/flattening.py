@@ -10,7 +10,6 @@ from typing import Annotated, Any
 import typer
 
 from p2p_labeldp.cli.help_layout import Layout
-from p2p_labeldp.cli.options import repeated
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
 
 
@@ -26,8 +25,6 @@ class Options:
     """Names of the fields that the user has typed, even if their value is the default."""
     command_words: Sequence[str] = ()
     """The words after the program's name, as they were typed. A program that calls the command directly has none."""
-    earlier: Mapping[str, Sequence[str]] | None = None
-    """The values before the last one, by option, if ``repeated`` leaves the choice among them to the command."""
 
     @property
     def is_dialogue(self) -> bool:
@@ -61,8 +58,7 @@ class Usage:
         """Makes this a command of ``program``. The ``summary`` is the first line of its help, if that lacks one."""
 
         def command(context: typer.Context, **values: Any) -> Any:
-            as_typed = {"command_words": context.obj or (), "earlier": context.meta.get(repeated.EARLIER)}
-            return self.start(values | as_typed, typed_in(context))
+            return self.start(values | {"command_words": context.obj or ()}, typed_in(context))
 
         context = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)
         function = with_parameters(command, [context, *parameters_of(self.options)])

@@ -16,7 +16,7 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
-from p2p_labeldp.config import Config, canonical_json, protection, sources, unused_keys
+from p2p_labeldp.config import Config, canonical_json, sources, unused_keys
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.origins import ValueOrigin, with_value
@@ -143,7 +143,7 @@ class CommandSource:
     def subject(self) -> data_source.Subject | None:
         """The configuration or table; None for a file of ``deploy``. It is kept, since a pipe is read only once."""
         if self.name.endswith((_PUBLIC, UPDATES_SUFFIX)):
-            refuse_given(asdict(replace(self.options, epsilon=None, earlier=None)), _NO_TABLE.format(self.name))
+            refuse_given(asdict(replace(self.options, epsilon=None)), _NO_TABLE.format(self.name))
             return None
         if self.name.lower().endswith(data_source.TABLES) and self.options.classes is None:
             raise ConfigurationError(
@@ -174,8 +174,7 @@ class CommandSource:
         public = _load(self.kind).read(self.name)
         source = sources.of_values(msgspec.json.decode(canonical_json(public.config)), ValueOrigin.PLAN)
         changes = [*map(parsed, self.overrides or ()), *self.settings.changes(), *self.options.changes()]
-        changes = self.options.with_earlier(changes)
-        entry = ENTRY_POINTS["learner"]._replace(pipeline=self.kind)
+        entry = ENTRY_POINTS["learner"].as_command()._replace(pipeline=self.kind)
         # The clusters are fitted already, so a size only gets a warning. It must not lower their minimum size.
         config = resolve(source, [one for one in changes if one.key != CLUSTER_SIZE.key], entry).config
         return msgspec.structs.replace(public, config=config), resolve(source, changes, entry)
@@ -217,24 +216,9 @@ class CommandSource:
         # A learner has no labels, so nothing else would show that a comma has split the name of a class.
         if asked.own and (warning := class_lists.split_name_warning(self.options.classes or "")):
             notes(f"warning: {warning}")
-        if asked.own:
-            self._check_earlier_labels(asked.config, notes)
         return _load(pipeline).plan(
             asked, notes, label=self.options.label, clusters=clusters, signed=signed, is_new=is_new
         )
-
-    def _check_earlier_labels(self, config: Config, say: _Say) -> None:
-        """Refuses a public table that has any of several labels, because its peers would send that column."""
-        from p2p_labeldp.config import table_preview
-
-        labels = self.options.earlier_labels
-        table = table_preview.of(config.data) if labels else None
-        if table is None:
-            return
-        if columns := table.columns_among(labels) - table.columns_named(config.data.leave_out):
-            problem = f"the table has the column {min(columns)!r}, but a learner must not have the labels"
-            raise ConfigurationError(f"{problem}; remove that column", field="--label")
-        say(f"warning: --label: a round has one label, so only {self.options.label!r} is used; give it once")
 
     def plan_with_warning(self, warning: str) -> Plan:
         self.say(f"warning: {warning}")
@@ -257,15 +241,13 @@ class CommandSource:
         return not (parameters.quorum or is_chosen) and parameters.deadlines.join < _SECONDS_BY_HAND
 
     def announce(self, prepared: PreparedRun, say: _Say) -> None:
-        """Says which columns the round makes public, and where its clusters or its noise are not as given."""
+        """Says which columns the round makes public, and where its clusters are not as given."""
         if prepared.columns is not None:
             is_listed = self.subject is not None and self.subject.own  # by `feature_order`
             way_to_all = "all features are listed above" if is_listed else "result.json will list all"
             say(f"note: {column_roles.line(prepared.columns, way_to_all)}")
         if prepared.division_note:
             say(f"note: {prepared.division_note}")
-        for warning in protection.noise_warnings(self.resolved, prepared.config):
-            say(f"warning: {warning}")
 
     def early_warnings(self, prepared: PreparedRun) -> list[str]:
         """Returns what the report of this round would warn of, as far as that is known before it opens."""

@@ -4,7 +4,7 @@
 - ``progress``: shows long steps on stderr; ``logs``: the JSON lines of a real party
 - ``streams``: keeps a command working if its output can no longer be written
 - ``new_file``: writes a file whose name the user has chosen
-- ``table_notes``: notes about a user's table
+- ``screen``: prints what a command's function says while it works; ``table_notes``: the notes about a user's table
 - ``next_commands``: the commands to try after a round; ``run_command``: ``run`` with the data of another command
 - ``owner_instructions``, ``owner_limits``: tell owners how to start their peers, and which limits a round meets
 - ``peer_events``, ``peer_guarantee``, ``peer_ending``: a peer's steps, its protection, and its last line and status

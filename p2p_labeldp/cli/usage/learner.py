@@ -129,7 +129,7 @@ class LearnerOptions(Options):
             return
         unused: dict[str, object] = {"manifest": self.manifest, "set": self.overrides or None}
         unused |= {"operator": self.serving.operator, "dashboard": self.dashboard, **asdict(self.table)}
-        unused |= asdict(self.settings) | {"earlier": None}  # the last value of such an option is refused
+        unused |= asdict(self.settings)
         unused |= {"tls_authority": self.serving.tls_authority, "end_command": self.end_command}
         answers.refuse_given(unused, "given, but a study does not use it; leave it out")
         self._check_without_key()

@@ -117,7 +117,7 @@ class RunOptions(Options):
         with renaming_field(source.options):
             engines.named(self.engine)
             check_watchable(self.dashboard, self.engine)
-        source.check_keys(Use("run", engine=self.fixed_engine or self.engine))
+        source.refuse_keys(Use("run", engine=self.fixed_engine or self.engine))
 
 
 USAGE = Usage(

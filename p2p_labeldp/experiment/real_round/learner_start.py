@@ -21,7 +21,7 @@ from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.engines import phase_lengths
-from p2p_labeldp.experiment import default_count, stronger_noise
+from p2p_labeldp.experiment import default_count
 from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes, smallest_roster_of
 from p2p_labeldp.experiment.real_round import signed_columns
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
@@ -121,7 +121,6 @@ def plan_or_resume(source: RoundSource, planned: _Labels, signed: Manifest | Non
     planned = with_signed_clusters(source, planned, signed)
     loss_is_given = source.resolved.origins["mechanism.tolerated_loss"] is not ValueOrigin.DEFAULT
     prepared = with_signed_defaults(planned, signed, say, loss_is_given=loss_is_given)
-    prepared = stronger_noise.applied(prepared, source.resolved)
     has_size = prepared.config.clusters.size is not None
     if has_size and signed is not None and signed.clustering == prepared.parameters.clustering:
         clusters = counted(len(prepared.sizes), "cluster")

@@ -1,4 +1,4 @@
-"""Runs one point of a sweep with one seed. It takes the same steps as the command ``run``."""
+"""Runs one point of a sweep with one seed. It calls the same function as the command ``run``."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -7,11 +7,12 @@ import msgspec
 
 from p2p_labeldp import experiment
 from p2p_labeldp.config.origins import changed
-from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, printing_warnings
-from p2p_labeldp.experiment import PreparedRun, Run, default_count, run_experiment, shared_work
+from p2p_labeldp.experiment import PreparedRun, Run, shared_work
+from p2p_labeldp.experiment.listener import JobListener
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.sweeping import row
 from p2p_labeldp.sweeping.computing import advice, varied_tables
 from p2p_labeldp.sweeping.computing.advice import Advice
@@ -42,29 +43,36 @@ def run_one(plan: SweepPlan, task: Task) -> RunOutcome:
     point, digest, seed = task
     resolved = plan.grid.at(point)._replace(seed=seed)
     table = varied_tables.prefix(plan.grid, resolved.config)
-    warnings: list[str] = []
+    listener = _SweptRunListener()
     try:
-        with printing_warnings(warnings.append), one_thread():  # threads could change the rounding
-            prepared = _prepare(plan, resolved, warnings)
-            # The warnings of weak privacy have other numbers in each run, so `advice` passes them on.
-            done = run_experiment.prepare_and_run(
-                lambda engine: prepared, resolved, engine=plan.engine, warn=False, needs_all_views=False
+        with printing_warnings(listener.warnings.append), one_thread():  # threads could change the rounding
+            request = JobRequest(
+                settings=resolved,
+                table=plan.table_for(resolved.config),
+                data_directory=plan.data_directory,
+                listener=listener,
+                is_in_series=True,
             )
+            # The warnings of weak privacy have other numbers in each run, so `advice` passes them on.
+            done = experiment.run(request, engine=plan.engine, seed=seed, kind=plan.kind, warn=False)
     except (ConfigurationError, ClusterTooSmall) as exc:
         return RunOutcome(digest, seed, error=table + str(exc))
-    defaults = _defaults(prepared, done, {*resolved.given, *plan.grid.varied})
+    defaults = _defaults(listener.prepared, done, {*resolved.given, *plan.grid.varied})
     due = advice.of_run(done.result, done.config.mechanism.tolerated_loss)
-    worded = [table + resolved.entry.reader(warning) for warning in warnings]
+    worded = [table + resolved.entry.reader(warning) for warning in listener.warnings]
     return RunOutcome(digest, seed, row.figures_of(done), defaults, worded, advice=due)
 
 
-def _prepare(plan: SweepPlan, resolved: Resolved, warnings: list[str]) -> PreparedRun:
-    config, seed, engine, kind = resolved.config, resolved.seed, plan.engine, plan.kind
-    table = plan.table_for(config)
-    if default_count.is_suggested(resolved, engine=engine, note=warnings.append, kind=kind, table=table):
-        config = default_count.with_suggested(config, engine=engine, seed=seed, table=table)
-    directory = plan.data_directory
-    return experiment.prepare(config, engine=engine, seed=seed, table=table, data_directory=directory, kind=kind)
+class _SweptRunListener(JobListener):
+    """Keeps the warnings of one run, and its prepared round."""
+
+    prepared: PreparedRun
+
+    def __init__(self) -> None:
+        self.warnings: list[str] = []
+
+    def round_is_prepared(self, prepared: PreparedRun, *, has_suggested_clusters: bool) -> None:
+        self.prepared = prepared
 
 
 def _defaults(prepared: PreparedRun, done: Run, given: set[str]) -> dict[str, Any]:

@@ -1,12 +1,10 @@
 """Draws valid settings. The keys, their rules and where they have an effect all come from the package."""
 
 import random
-import warnings
 from pathlib import Path
 
 from p2p_labeldp import ConfigurationError
 from p2p_labeldp.config import fields, from_mapping, uses
-from p2p_labeldp.config.directions import DIRECTIONS, ProtectionDirection, protects_more
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.experiment import config_checks
@@ -59,6 +57,16 @@ _VALUES = {
 }
 """Values for the keys whose rules admit more than a round on the small tables can use, or which have special cases."""
 
+PROTECTIVE = [
+    *("data.test_share", "clusters.minimum_size", "exchange.adversary"),
+    *(f"mechanism.{name}" for name in ("target_epsilon", "delta", "flip_probability", "tolerated_loss", "one_group")),
+    *(f"mechanism.{name}" for name in ("colluding_share", "colluders")),
+    *(f"policy.{name}" for name in ("epsilon", "local_epsilon", "colluder_epsilon", "colluders", "minimum_size")),
+    *(f"updates.{name}" for name in ("central_epsilon", "delta", "epsilon_direction", "epsilon_magnitude")),
+    *("updates.budget", "updates.sigma"),
+]
+"""The keys of which one value protects more than another."""
+
 _ONLY_ON_BUNDLED_DATA = [("updates", "mechanism.tolerated_loss"), ("updates", "mechanism.colluding_share")]
 
 _MECHANISMS = ("mechanism.kind", "updates.masked")
@@ -83,8 +91,8 @@ def write_files(patch):
 
 def config_of(values):
     """Returns what the values mean if nothing else is given or chosen."""
-    with warnings.catch_warnings(action="ignore"):  # of values that exclude each other
-        return from_mapping({"data": {"name": "any"}}, as_overrides(values))
+    has_data = values.keys() & {"data.csv", "data.name"}
+    return from_mapping({} if has_data else {"data": {"name": "any"}}, as_overrides(values))
 
 
 def with_effect(values, use):
@@ -111,14 +119,11 @@ def covering(command, pipeline, seed):
 
 
 def in_conflict(command, pipeline, seed):
-    """Yields a use with settings of a table, a protective key among them, and two values of it, the weaker one first.
-
-    Every key with a direction is drawn if it can have an effect there. Columns are left out, because they add up.
-    """
+    """Yields a use with settings of a table, each ``PROTECTIVE`` key that can have an effect, and two values of it."""
     own_uses = [use for use in uses.ALL if (use.command, use.pipeline) == (command, pipeline)]
-    for key, direction in DIRECTIONS.items():
+    for key in PROTECTIVE:
         possible = [use for use in own_uses if use in SCOPES[key].uses]
-        if not possible or direction is ProtectionDirection.MORE_HIDDEN_COLUMNS:
+        if not possible:
             continue
         rng = random.Random(f"{seed} {command} {pipeline} {key}")
         for _ in range(_ATTEMPTS):
@@ -127,7 +132,7 @@ def in_conflict(command, pipeline, seed):
             other = _value(rng, key)
             if values.get(key, other) != other and _are_valid(values | {key: other}, use):
                 pair = (values.pop(key), other)
-                yield use, values, key, pair if protects_more(key, other, than=pair[0]) else pair[::-1]
+                yield use, values, key, pair
                 break
         else:
             assert (pipeline, key) in _ONLY_ON_BUNDLED_DATA, f"no valid settings of {command} have two values of {key}"

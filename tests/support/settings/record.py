@@ -24,9 +24,10 @@ _NOT_ABOUT_SETTINGS = re.compile(
     "SIGTERM|anyone can join this round|will be saved in|secret key is|no registry has|to outlast a node|held-out.csv"
     "|to answer in a dialogue|a container of its own|expected peers come|public rows are not protected"
     "|public that they occur|features of an earlier row|held-out rows are not protected|protected rows are not checked"
-    "|the clusters (may )?mix|public columns: |is kept as one number"
+    "|the clusters (may )?mix|public columns: |is kept as one number|this takes a while"
 )
-"""Messages that hundreds of cases would repeat, or that depend on which rows chance has made public."""
+"""Messages that hundreds of cases would repeat, or that depend on the idle cores, or on which rows chance has made
+public."""
 _MOST_NAMES = 3
 _USUAL_CLASSES = ("no", "yes")
 

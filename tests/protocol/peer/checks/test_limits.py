@@ -22,7 +22,6 @@ from p2p_labeldp.cli.options.flattening import parameters_of
 from p2p_labeldp.cli.options.policy import Limits
 from p2p_labeldp.cli.usage.join import JoinOptions
 from p2p_labeldp.cli.usage.peer import PeerOptions
-from p2p_labeldp.config.directions import DIRECTIONS, ProtectionDirection
 from p2p_labeldp.deployment.shard import ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
@@ -219,7 +218,3 @@ def test_a_key_of_the_section_policy_agrees_with_its_limit(key):
     assert key.name in BY_NAME, f"declare {key.name} in protocol/peer/checks/limits.py"
     limit = BY_NAME[key.name]
     assert key.default == limit.default, f"give policy.{key.name} in config/sections.py the default of its limit"
-    if limit.strictest is not None:
-        direction = ProtectionDirection.SMALLER if limit.strictest is min else ProtectionDirection.LARGER
-        remedy = f"give policy.{key.name} the entry {direction} in config/directions.py"
-        assert DIRECTIONS.get(f"policy.{key.name}") is direction, remedy

@@ -10,16 +10,18 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple
 
-from p2p_labeldp.cli.options.data_source import Subject
+from p2p_labeldp.common_settings import SETTINGS
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.changes import as_options
 from p2p_labeldp.config.fields import ConfigDefault
 from p2p_labeldp.config.origins import with_value
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import fitting, sharing
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
-from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.results.mechanism_guarantees import RUN_BY_PEERS
 from p2p_labeldp.runtime.processes import machine_limits
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
@@ -37,23 +39,30 @@ class EngineChoice(NamedTuple):
     note: str = ""
 
 
-def choose_and_announce(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> tuple[str, Config]:
-    """Returns the engine and the configuration of ``choose``. Prints its note, and warns of keys that it drops."""
-    engine, config, note = choose(source, use, peers=peers, is_watched=is_watched)
+def chosen(request: JobRequest, use: Use, *, peers: int) -> tuple[str, JobRequest]:
+    """Returns the engine of ``choose``, and the request for it. The listener hears why, and which keys it drops."""
+    listener = request.listener
+    engine, config, note = choose(request.settings, use, peers=peers, is_watched=listener.is_watching)
     if note:
-        layout.say(f"note: {note}")
-    for key in unused_keys.lost_on(engine, config, replace(use, engine=table.DEFAULT), source.resolved.given):
-        layout.say(f"warning: {key} has no effect on the {engine} engine")
-    return engine, config
+        listener.notice(note)
+    for key in unused_keys.lost_on(engine, config, replace(use, engine=table.DEFAULT), request.settings.given):
+        listener.warn(f"{key} has no effect on the {engine} engine")
+    return engine, request.with_config(config)
 
 
-def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> EngineChoice:
+def depends_on_size(config: Config) -> bool:
+    """Whether the rows must be counted to choose the engine. Small data sets are loaded while the processes start."""
+    data = config.data
+    return data.csv is not None or data.name in IMAGE_SETS or (data.peers or 0) > table.MAX_PROCESSES
+
+
+def choose(settings: Resolved, use: Use, *, peers: int, is_watched: bool = False) -> EngineChoice:
     """Chooses the engine for so many peers. ``use`` names the command, and ``is_watched`` stands for ``--dashboard``.
 
     Raises:
         ConfigurationError: The settings need an engine on which the peers do not fit into this computer.
     """
-    config = source.config
+    config = settings.config
     setting = config.network.peers_per_process
     limits = machine_limits.read()
     exceeds_limit = config.data.csv is not None and peers > table.MAX_PROCESSES * setting
@@ -65,7 +74,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
 
     engine = "population"
     note = f"{peers:,} peers are too many for a process each, so they run on the "
-    given = source.resolved.given
+    given = settings.given
     most_virtual = _most_virtual_peers(config, limits)
     if keys := unused_keys.needing_peers(config, use, given):
         if peers > most_virtual:
@@ -77,35 +86,37 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
         note += "virtual engine"
     else:
         note += "population engine"
-    settings = fitting.settings_that_fit(peers=peers, packed=setting)
-    if settings and config.mechanism.kind in RUN_BY_PEERS:
-        note += "; for real processes, add " + " or ".join(map(_as_typed, settings))
+    that_fit = fitting.settings_that_fit(peers=peers, packed=setting)
+    if that_fit and config.mechanism.kind in RUN_BY_PEERS:
+        note += "; for real processes, add " + " or ".join(map(_as_typed, that_fit))
     return EngineChoice(engine, config, note)
 
 
-def run_or_fall_back[T](run: Callable[..., T], engine: str, source: Subject) -> tuple[T, str]:
-    """Calls ``run`` with the engine, or else with ``population``. Returns its result and the engine that gave it.
+def run_or_fall_back[T](run: Callable[[str], T], engine: str, request: JobRequest) -> T:
+    """Calls ``run`` with the engine, or else with ``population``.
 
     Some limits of real peers, such as the size of a masked sum, show only when the clusters are known. That is still
     before any label is used.
     """
     try:
-        return run(engine=engine), engine
+        return run(engine)
     except ConfigurationError as exc:
-        if exc.code != TOO_LARGE_FOR_PEERS or not can_fall_back(engine, source):
+        if exc.code != TOO_LARGE_FOR_PEERS or not can_fall_back(engine, request):
             raise
-        reason = f"{source.options.get(exc.field or '', exc.field)}: {exc.message}"
-    layout.say(f"note: the round runs on the population engine, because real peers refuse it ({reason})")
-    return run(engine="population"), "population"
+        options = {setting.key: setting.option for setting in SETTINGS} | request.settings.names
+        reason = f"{options.get(exc.field or '', exc.field)}: {exc.message}"
+    request.listener.notice(f"the round runs on the population engine, because real peers refuse it ({reason})")
+    return run("population")
 
 
 def _as_typed(setting: str) -> str:
     return " ".join(as_options([setting]))
 
 
-def can_fall_back(engine: str, source: Subject) -> bool:
-    """Returns whether all given settings that have an effect on this engine would keep it on ``population``."""
-    return not unused_keys.lost_on("population", source.config, Use("run", engine=engine), source.resolved.given)
+def can_fall_back(engine: str, request: JobRequest) -> bool:
+    """Returns whether nobody watches, and all given settings that have an effect would keep it on ``population``."""
+    lost = unused_keys.lost_on("population", request.config, Use("run", engine=engine), request.settings.given)
+    return not (lost or request.listener.is_watching)
 
 
 def _starts_as_processes(limits: MachineLimits, peers: int, setting: int) -> bool:

@@ -5,12 +5,12 @@ from support.computer import pretend
 from support.inputs import patient_table
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.options import default_engine
 from p2p_labeldp.cli.options.data_source import TableOptions
-from p2p_labeldp.cli.output import table_notes
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment import default_engine, suggested_clusters
+from p2p_labeldp.experiment.request import JobRequest
 
 ONE_LARGE_SUM = ("--mechanism=masked_counts", "--set=data.peers=600", "--clusters=1")
 
@@ -33,7 +33,7 @@ def table_with(*settings):
 
 
 def choice(peers, *settings, is_watched=False):
-    return default_engine.choose(table_with(*settings), Use("run"), peers=peers, is_watched=is_watched)
+    return default_engine.choose(table_with(*settings).resolved, Use("run"), peers=peers, is_watched=is_watched)
 
 
 @pytest.mark.parametrize(
@@ -71,14 +71,16 @@ def test_each_advised_setting_gives_real_processes_that_fit(monkeypatch, scarce,
 @pytest.mark.parametrize(("peers", "engine"), [(3000, "processes"), (60_000, "population")])
 def test_a_built_in_data_set_keeps_its_processes_as_long_as_they_fit(peers, engine):
     source = TableOptions().subject(None, seed=None, overrides=["data.name=synthetic"])
-    assert default_engine.choose(source, Use("run"), peers=peers).engine == engine
+    assert default_engine.choose(source.resolved, Use("run"), peers=peers).engine == engine
 
 
-def test_a_packing_that_leaves_too_many_processes_is_dropped_with_a_warning(capsys):
-    source = table_with("network.peers_per_process=2")
-    engine, _ = default_engine.choose_and_announce(source, Use("run"), peers=4000)
-    assert engine == "population"
-    assert "warning: network.peers_per_process has no effect" in capsys.readouterr().err
+def test_a_packing_that_leaves_too_many_processes_is_dropped_with_a_warning():
+    request = JobRequest(settings=table_with("network.peers_per_process=2").resolved)
+    with pytest.warns(
+        UserWarning, match=r"too many for a process each|network\.peers_per_process has no effect"
+    ) as said:
+        engine, _ = default_engine.chosen(request, Use("run"), peers=4000)
+    assert (engine, len(said)) == ("population", 2)
 
 
 def test_a_watched_round_shares_processes():
@@ -128,5 +130,5 @@ def test_such_a_sum_is_refused_if_the_user_asks_for_peers(capsys, large, option)
 @pytest.mark.parametrize("command", ["run --engine=population", "compare --trials=2", "deploy compose --out=round"])
 def test_no_clusters_are_suggested_if_their_number_is_given(monkeypatch, tmp_path, large, command):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(table_notes, "suggest", lambda *_, **__: pytest.fail("clusters were suggested"))
+    monkeypatch.setattr(suggested_clusters, "count_for", lambda *_, **__: pytest.fail("clusters were suggested"))
     assert main([*command.split(), *large, "--clusters=2", "--set=data.peers=60"]) == 0
