@@ -5,6 +5,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import last_of_each
 from support.network.free_ports import free_ports
 
 from p2p_labeldp import config, experiment, simulate
@@ -64,7 +65,7 @@ def test_cluster_that_is_too_large_for_a_certificate_is_refused_before_the_round
     ("more", "noted"), [([], True), ([CURIOUS], False), (["mechanism.tolerated_loss=0.49"], False)]
 )
 def test_tolerated_loss_of_a_half_gets_a_note_on_the_majority(more, noted, capsys):
-    create("by-hand", "mechanism.tolerated_loss=0.5", *more)
+    create("by-hand", *last_of_each(["mechanism.tolerated_loss=0.5", *more]))
     assert ("more than half of its members" in capsys.readouterr().err) == noted
 
 
@@ -173,7 +174,7 @@ def test_simulate_tolerates_a_quarter_if_peers_leave_unless_told_otherwise(monke
     def run(chosen, **_):
         raise LookupError(chosen.mechanism.tolerated_loss, chosen.exchange.adversary)
 
-    monkeypatch.setattr(experiment, "prepare", run)
+    monkeypatch.setattr(experiment.preparation, "prepare", run)
     with pytest.raises(LookupError) as raised:
         simulate(data="iris", engine="virtual", conditions={"leaving": 0.1}, adversary="malicious", **given)
     assert raised.value.args == (loss, "malicious")

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 from support.commands.ended_learner import NO_REPORT, end_at_once
+from support.commands.printed_output import replacing
 from support.features import WINDOWS
 from support.network.free_ports import free_ports
 
@@ -39,7 +40,7 @@ def _folder(tmp_path, monkeypatch):
 
 
 def learner(*arguments):
-    return main(["learner", "--listen", f"127.0.0.1:{free_ports(1)[0]}", *arguments])
+    return main(replacing(["learner", "--listen", f"127.0.0.1:{free_ports(1)[0]}"], arguments))
 
 
 def terminate_when_open(monkeypatch):

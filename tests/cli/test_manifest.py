@@ -5,6 +5,7 @@ import time
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import replacing
 from support.features import has_mode, in_quotes
 from support.inputs.damaged_bytes import altered
 from support.network.free_ports import free_ports
@@ -268,7 +269,7 @@ def test_minimum_size_above_every_roster_is_refused_at_once(made, capsys):
 def test_impossible_limit_is_named_by_its_option(made, capsys, arguments, text):
     _, file, learner = made
     capsys.readouterr()
-    assert main(["manifest", "check", file, "--learner", learner, *arguments]) == 2
+    assert main(replacing(["manifest", "check", file, "--learner", learner], arguments)) == 2
     assert text in capsys.readouterr().err
 
 

@@ -22,7 +22,7 @@ def gives_tolerated_loss(file, overrides=()):
         ([], True, 0.25),
         (["exchange.adversary=curious"], True, 0.25),
         (["mechanism.tolerated_loss=0.05"], True, 0.05),
-        (["mechanism.tolerated_loss=0.1", "mechanism.tolerated_loss=none"], True, 0.25),
+        (["mechanism.tolerated_loss=none"], True, 0.25),
         (["mechanism.kind=masked_counts"], True, 0.05),
     ],
 )

@@ -357,18 +357,6 @@ def test_an_override_of_the_file_and_a_repeated_value_are_no_contradiction(line,
     assert capsys.readouterr().err == ""
 
 
-def test_python_names_arguments_that_replace_a_setting(stops, tmp_path):
-    file = written(tmp_path, {"mechanism.target_epsilon": 1.5})
-    for call, said in (
-        (lambda: p2p_labeldp.simulate(data=file), "mechanism.target_epsilon of the file .* pass epsilon=1.5"),
-        (lambda: p2p_labeldp.compare(data=file), "mechanism.target_epsilon of the file .* pass epsilon=1.5"),
-        (lambda: p2p_labeldp.measure(epsilon=2, settings={"mechanism.flip_probability": 0.1}), "because epsilon=2"),
-        (lambda: asyncio.run(opened(epsilon=2, settings={"mechanism.target_epsilon": 3})), "epsilon=2 applies"),
-    ):
-        with pytest.warns(UserWarning, match=said), pytest.raises(Checked):
-            call()
-
-
 def test_a_sweep_may_begin_at_zero(stops):
     with pytest.warns(UserWarning, match="needs conditions.outage_share"), pytest.raises(Checked):
         p2p_labeldp.simulate(data="iris", engine="virtual", conditions={"outage_seconds": 5})

@@ -5,6 +5,7 @@ import re
 
 import numpy as np
 import pytest
+from support.commands.printed_output import last_of_each
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.app import main
@@ -64,7 +65,7 @@ def test_the_place_of_an_example_is_random_and_does_not_depend_on_labels(prepare
 
 
 def deploy(tmp_path, *arguments):
-    settings = [f"--set={setting}" for setting in (*SETTINGS, "clusters.count=1")]
+    settings = [f"--set={setting}" for setting in last_of_each([*SETTINGS, "clusters.count=1"])]
     return main(["deploy", "k8s", "breast-cancer", "--peers=25", "--out", str(tmp_path / "out"), *settings, *arguments])
 
 

@@ -5,6 +5,7 @@ import math
 
 import numpy as np
 import pytest
+from support.commands.printed_output import last_of_each
 from support.inputs import tiny_images
 from support.inputs.damaged_bytes import altered
 
@@ -22,7 +23,7 @@ KINDS = ("masked_counts", "uniform_rr", "cluster_rr", "none")
 
 
 def small(kind, *overrides, base=SMALL):
-    return config.from_mapping(base, [f"mechanism.kind={kind}", *overrides])
+    return config.from_mapping(base, last_of_each([f"mechanism.kind={kind}", *overrides]))
 
 
 def images(kind, *overrides, name="mnist"):

@@ -54,6 +54,8 @@ def _given_values(names: list[str], words: list[str]) -> list[tuple[str, str]]:
         name, equals, value = word.partition("=")
         if name in names:
             values.append((name, value if equals else following))
+        elif word[:2] in names:  # one letter, followed by its value
+            values.append((word[:2], word[2:]))
     return values
 
 

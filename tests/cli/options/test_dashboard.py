@@ -94,7 +94,7 @@ def test_requests_for_a_users_table_are_drawn_only_in_a_seeded_run(capsys, monke
         sent.append(self._board.since(0, 0.0).cells)
         close(self)
 
-    monkeypatch.setattr("p2p_labeldp.experiment.run_experiment.prepare_and_run", stopped)
+    monkeypatch.setattr("p2p_labeldp.experiment.run_experiment._play", stopped)
     monkeypatch.setattr(Dashboard, "close", close)
     assert main(["run", "--csv", str(table), "--label", "ill", "--clusters", "1", "--dashboard", *seed]) == 2
     assert "seen enough" in capsys.readouterr().err

@@ -32,7 +32,7 @@ def test_v_gives_the_verbose_answer(capsys):
     [
         ("measure", 2, "Missing option '--out'; see"),
         ("examples iris -o people.xlsx", 0, "warning: --out: "),
-        ("examples iris -o a -o b", 0, "warning: --out: given 2 times"),
+        ("examples iris -oa -ob", 2, "-o: a given, but also -o b; give only one"),
         ("examples iris -o a --out b", 2, "-o: a given, but also --out b"),
     ],
 )

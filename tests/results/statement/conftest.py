@@ -3,6 +3,7 @@
 from functools import cache
 
 import pytest
+from support.commands.printed_output import last_of_each
 from support.results.signed_runs import run_signed_round
 
 from p2p_labeldp import config, experiment
@@ -73,7 +74,7 @@ def unsigned_run(tmp_path_factory):
     @cache
     def run_once(name):
         engine, seed, settings = UNSIGNED_RUNS[name]
-        configuration = config.from_mapping({"data": {"name": "breast-cancer"}}, SMALL + settings)
+        configuration = config.from_mapping({"data": {"name": "breast-cancer"}}, last_of_each(SMALL + settings))
         run = experiment.run(configuration, engine=engine, seed=seed)
         with claimed(tmp_path_factory.mktemp("unsigned")) as directory:
             experiment.save_run(run, directory)

@@ -3,10 +3,13 @@
 import json
 import re
 import shlex
+from collections import Counter
+from itertools import pairwise
 
 import pytest
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.config.changes import EXCLUSIVE
 
 
 def printed(capsys, *arguments):
@@ -44,11 +47,27 @@ def words_of(text):
     return " ".join(text.split())
 
 
+def last_of_each(overrides):
+    """Returns items of ``--set`` without those that a later one for the same key or for its rival replaces."""
+    kept = {}
+    for override in overrides:
+        key, _, value = override.partition("=")
+        for replaced in (key, None if value == "none" else EXCLUSIVE.get(key)):
+            kept.pop(replaced, None)
+        kept[key] = override
+    return list(kept.values())
+
+
 def replacing(usual, changes):
-    """Returns the ``usual`` words and the ``changes``. An option of both has only its new value, to avoid a warning."""
+    """Returns the ``usual`` words and the ``changes``. An option or key of both has only its new value."""
     words = list(usual)
     for word in changes:
         if str(word).startswith("--") and word != "--set" and word in words:
             place = words.index(word)
             del words[place : place + 2]
-    return [*words, *changes]
+    words += changes
+    overrides = [word for before, word in pairwise(words) if before == "--set"]
+    for replaced in (Counter(overrides) - Counter(last_of_each(overrides))).elements():
+        place = words.index(replaced)
+        del words[place - 1 : place + 1]
+    return words
