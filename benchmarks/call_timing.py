@@ -76,7 +76,7 @@ from p2p_labeldp.randomness import secure
 from p2p_labeldp.runtime.address import NOWHERE, Address
 from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.runtime.sockets.host import Host
-from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpServer, Rate, ServerLimits
 
 LIMIT = 1.0  # microseconds
 CONTROL_PAIRS = 1000
@@ -196,7 +196,9 @@ async def on_sockets(count: int, host: Host, channel: Channel, *, leaks: bool = 
         return host.handle(sender, body)
 
     handle = leaking if leaks else host.handle
-    server = HttpServer(OWN.signing_key, handle, sender_rate=fast, total_rate=fast, nonce_capacity=1 << 20)
+    server = HttpServer(
+        OWN.signing_key, handle, ServerLimits(sender_rate=fast, total_rate=fast, nonce_capacity=1 << 20)
+    )
     port, pairs, loop = await server.start(HERE, 0), [[0, 0] for _ in range(count)], asyncio.get_running_loop()
     with socket.create_connection((HERE, port), timeout=30) as link:
         link.setblocking(False)

@@ -20,7 +20,7 @@ from aiohttp import web
 from p2p_labeldp.crypto import KeyRing, Keys, SigningKey, box_info, envelope
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_request, verify_response
 from p2p_labeldp.crypto.identity import verify
-from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate, ServerLimits
 
 BODY = os.urandom(300)  # a label request has about 150 bytes, a gossip digest about 1,000
 ROUNDS = 5  # the best round counts
@@ -104,7 +104,7 @@ async def exchanges(ada: SigningKey, ben: SigningKey, repeats: int) -> list[floa
     listener = await asyncio.get_running_loop().create_server(bare, "127.0.0.1", 0)
     url = f"http://127.0.0.1:{listener.sockets[0].getsockname()[1]}{ROUTE}"
     unlimited = Rate(per_second=1e9, burst=1e9)
-    server = HttpServer(ben, lambda _, body: body, sender_rate=unlimited, total_rate=unlimited)
+    server = HttpServer(ben, lambda _, body: body, ServerLimits(sender_rate=unlimited, total_rate=unlimited))
     place = Place(ben.peer_id, "127.0.0.1", await server.start("127.0.0.1", 0))
     async with (
         aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True)) as session,

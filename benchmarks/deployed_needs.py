@@ -33,7 +33,8 @@ def write_round(folder: Path, *, peers: int, shards: int, columns: int) -> list[
     data = {"csv": str(folder / "t.csv"), "label": "state", "test_share": 0.0}
     chosen = config.from_mapping({"data": data, "clusters": {"count": max(peers // 50, 1)}}, deployed=True)
     hosts = [f"127.77.1.{i + 1}" for i in range(shards)]
-    made = plan.make(chosen, peers=peers, hosts=hosts, learner=LEARNER, examples=None, settings=[], cores=1)
+    hosting = plan.Hosting(hosts=hosts, learner=LEARNER, cores=1)
+    made = plan.make(chosen, hosting, peers=peers, examples=None, settings=[])
     (folder / "secrets").mkdir()
     for name, text in {**compose.secrets(made), made.learner_file: made.public_round}.items():
         (folder / name).write_text(text)

@@ -15,7 +15,7 @@ from collections.abc import Awaitable, Callable
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.event_loop import run
-from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate, ServerLimits
 
 UNLIMITED = Rate(per_second=1e9, burst=1e9)
 BODY = os.urandom(300)
@@ -74,7 +74,7 @@ async def bare(repeats: int) -> float:
 async def signed(repeats: int) -> float:
     """A request of a peer, as in a round."""
     ada, ben = SigningKey(os.urandom(32)), SigningKey(os.urandom(32))
-    server = HttpServer(ben, lambda _sender, body: body, sender_rate=UNLIMITED, total_rate=UNLIMITED)
+    server = HttpServer(ben, lambda _sender, body: body, ServerLimits(sender_rate=UNLIMITED, total_rate=UNLIMITED))
     to = Address(ben.peer_id, "127.0.0.1", await server.start("127.0.0.1", 0))
     async with HttpClient() as client:
         cost = await cpu_of(lambda: client.post(ada, to, BODY, timeout=60.0), repeats)

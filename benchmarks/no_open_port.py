@@ -50,6 +50,7 @@ from p2p_labeldp.events import Away, Ended, Event, Flipped
 from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import stored_events, wire
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import ManifestReply, Message
 from p2p_labeldp.protocol.round_parameters import RoundParameters
@@ -122,9 +123,16 @@ class Round:
 
     def new_learner(self, log: list[Event]) -> Collector:
         cast = self.cast
-        keys = {"keys": cast.learner_keys, "round_keys": cast.round_keys, "rng": generator()}
-        rules = {"adversary": "malicious", "fan_out": 1, "ends_joining": bool(cast.opened.manifest.quorum)}
-        return Collector.restore(log, envelope=cast.envelope, opened=cast.opened, **rules, **keys)
+        ends_joining = bool(cast.opened.manifest.quorum)
+        context = LearnerRoundContext(
+            envelope=cast.envelope,
+            opened=cast.opened,
+            keys=cast.learner_keys,
+            adversary="malicious",
+            fan_out=1,
+            ends_joining=ends_joining,
+        )
+        return Collector(context, round_keys=cast.round_keys, rng=generator(), log=log)
 
     def start_learner(self) -> None:
         self.learner = self.new_learner(self.stores[None].facts())

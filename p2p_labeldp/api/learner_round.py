@@ -35,6 +35,7 @@ from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import default_count, early_warnings, mixed_columns, release_check, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
+from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
@@ -397,15 +398,8 @@ def _log_warning(line: str) -> None:
 async def _lead_labels(prepared: PreparedRun, ready: ReadyLearner) -> Simulated:
     setup = replace(ready.setup, watcher=ready.organiser)
     how_to_end = "leave the block of open_round"
-    done = await deployed_learner.lead(
-        prepared,
-        setup,
-        ready.stopped,
-        say=lambda _line: None,
-        out=ready.out,
-        warn=_log_warning,
-        how_to_end=how_to_end,
-    )
+    messages = OperatorMessages(say=lambda _line: None, on_warning=_log_warning, how_to_end=how_to_end)
+    done = await deployed_learner.lead(prepared, setup, ready.stopped, messages, out=ready.out)
     if setup.store is not None:
         setup.store.forget()
     training.report_convergence(done.result.learner)

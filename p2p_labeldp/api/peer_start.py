@@ -4,11 +4,11 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.network import deployed_peers, options
 from p2p_labeldp.network.own_features import GivenRow
+from p2p_labeldp.network.peer_inputs import PeerInputs
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.runtime.address import Address
@@ -41,20 +41,31 @@ class PeerStart:
 
     def for_labels(self, parse_place: Callable[[str], tuple[str, int]]) -> AbstractContextManager[PeerSetup]:
         """Sets up a peer for a round of labels. ``parse_place`` splits ``listen`` into host and port."""
+        place = None if self.listen is None else parse_place(self.listen)
+        contacts = [options.address_of(text, "--contact") for text in self.contacts]
+        bind = options.bind_of(self.bind)
         return deployed_peers.opened(
-            place=None if self.listen is None else parse_place(self.listen),
-            contacts=[options.address_of(text, "--contact") for text in self.contacts],
-            bind=options.bind_of(self.bind),
+            self.inputs(),  # only now, because a wrong option must not leave a new key behind
+            place=place,
+            contacts=contacts,
+            bind=bind,
             policy=self.policy,
             another_roster=self.another_roster,
             label_budget=self.label_budget,
             once=self.once,
             leave=self.leave,
-            **self.common_arguments(),
         )
 
-    def common_arguments(self) -> dict[str, Any]:
-        """Returns the arguments that a peer takes in every kind of round. This reads or creates its key."""
-        row = {"example": self.example, "label_space": self.label_space, "given": self.given}
-        files = {"key": self.key, "enrolment": self.enrolment, "state": self.state, "new_state": self.new_state}
-        return {**row, **files, "learner": self.learner, "secret": self.secret()}
+    def inputs(self) -> PeerInputs:
+        """Returns what a peer takes in every kind of round. This reads or creates its key."""
+        return PeerInputs(
+            example=self.example,
+            label_space=self.label_space,
+            given=self.given,
+            learner=self.learner,
+            key=self.key,
+            secret=self.secret(),
+            enrolment=self.enrolment,
+            state=self.state,
+            new_state=self.new_state,
+        )

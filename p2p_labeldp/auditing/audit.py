@@ -83,7 +83,6 @@ def audit(
     confidence: float = CONFIDENCE,
     ones: int = 0,
     both_directions: bool = False,
-    against_itself: bool = False,
 ) -> Audit:
     """Audits a mechanism that claims to flip and resample binary labels: bounds epsilon and tests the distribution.
 
@@ -99,7 +98,6 @@ def audit(
         ones: Number k of members with label 1 in the first data set. Its neighbour has k + 1.
         both_directions: Whether to test both tails of T and take the larger bound, which halves the error probability
             allowed for each. Otherwise the tail with the larger expected bound is chosen in advance.
-        against_itself: Whether both halves use the same data, as a control. The bound is then expected to be 0.
     """
     ranges.cluster(cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=2)
     check_integer(ones, "ones", least=0, most=cluster_size - 1)
@@ -119,7 +117,7 @@ def audit(
         for direction in directions
     )
     halves = (trials - trials // 2, trials // 2)
-    true_ones = (ones, ones if against_itself else ones + 1)
+    true_ones = (ones, ones + 1)
     samples = [
         OnesSample(cluster_size=cluster_size, ones=k, counts=draw_ones(ones=k, rounds=rounds))
         for k, rounds in zip(true_ones, halves, strict=True)

@@ -115,16 +115,19 @@ def _plan_labels(options: DeployOptions, source: Subject, config: Config, shard_
     peers = options.peers or len(experiment.split_of(config, seed=None).train_labels)
     hosts = shard_count.hosts(peers=peers, updates=False)
     with progress.long_step("planning the round and making its keys"):
-        return planning.make(
-            config,
-            peers=peers,
+        hosting = planning.Hosting(
             hosts=hosts,
             learner=shard_count.platform.learner,
+            cores=machine_limits.read().cores,
+            shards_return=shard_count.platform.shards_return,
+        )
+        return planning.make(
+            config,
+            hosting,
+            peers=peers,
             examples=read_examples(options.examples, peers),
             settings=source.changes,
-            cores=machine_limits.read().cores,
             has_fixed_count=source.fixed and config.clusters == source.config.clusters,
-            shards_return=shard_count.platform.shards_return,
             count_is_given="clusters.count" in source.resolved.given,
         )
 

@@ -34,6 +34,7 @@ from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PreparedRun, Run, mixed_columns
 from p2p_labeldp.experiment.real_round import deployed_learner, learner_start
+from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
 from p2p_labeldp.experiment.real_round.promised_flips import promised_flip
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
@@ -246,16 +247,11 @@ def _collect_and_train(options: LearnerOptions, learner: OpenLearner[_LabelPlan]
         console = JoiningConsole(joined, terminal, learner.dashboard, can_start=can_start, answer=answer)
 
         async def lead(stopped: asyncio.Event) -> Run:
+            messages = OperatorMessages(
+                say=options.serving.say, how_to_end=options.how_to_end, joined_text=console.joined_text
+            )
             return await deployed_learner.lead(
-                prepared,
-                setup,
-                stopped,
-                say=options.serving.say,
-                progress=learner.dashboard,
-                out=learner.directory,
-                how_to_end=options.how_to_end,
-                joined_text=console.joined_text,
-                on_result=show,
+                prepared, setup, stopped, messages, progress=learner.dashboard, out=learner.directory, on_result=show
             )
 
         lead_with_console = partial(console.beside, lead)

@@ -33,6 +33,7 @@ from p2p_labeldp.events import Ended, Event, Outcome
 from p2p_labeldp.network import deployed_peers, earlier_flips, key_state
 from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address
 from p2p_labeldp.network.peer_causes import objection_in
+from p2p_labeldp.network.peer_inputs import PeerInputs
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.checks import needed_limits
@@ -148,7 +149,7 @@ class LabelShard(ShardKind):
 
 def _peer_of_labels(options: ShardOptions, member: ShardPeer) -> AbstractContextManager[PeerSetup]:
     """Makes a peer of a member of FILE. Its state file is opened only when the returned context is entered."""
-    common = common_arguments(options.shard, member, Path(options.state))
+    inputs = inputs_of(options.shard, member, Path(options.state))
     place = parse_place(f"{options.shard.host}:{member.port}", field="FILE") if member.port else None
     contacts = [address_of(text, "FILE") for text in member.contacts]
     if contacts and not member.port:
@@ -156,12 +157,12 @@ def _peer_of_labels(options: ShardOptions, member: ShardPeer) -> AbstractContext
     # --bind is for the peers with a port. If there is none, it is passed on to be refused.
     bind = bind_of(options.serving.bind) if member.port or not options.any_peer_has_port else None
     return deployed_peers.opened(
-        **common, place=place, contacts=contacts, bind=bind, policy=options.policy, once=options.once
+        inputs, place=place, contacts=contacts, bind=bind, policy=options.policy, once=options.once
     )
 
 
-def common_arguments(shard: Shard, member: ShardPeer, state: Path) -> dict[str, Any]:
-    """Checks a member, and returns the arguments that every kind of peer takes. Creates the directory ``state``."""
+def inputs_of(shard: Shard, member: ShardPeer, state: Path) -> PeerInputs:
+    """Checks a member, and returns what every kind of peer takes. Creates the directory ``state``."""
     label_space = LabelSpace(classes=tuple(shard.classes))
     example = example_of(member.example, label_space, label_id=member.label_id, whose="of a peer", field="FILE")
     secret = bytes_of(member.key)
@@ -175,14 +176,14 @@ def common_arguments(shard: Shard, member: ShardPeer, state: Path) -> dict[str, 
         durable_files.create_directory(state)
     learner, _is_secure = parse_learner_address(shard.learner, "FILE")
     state_name = Keys(Secret(secret).identity()).peer_id.hex()
-    return {
-        "example": example,
-        "label_space": label_space,
-        "secret": secret,
-        "enrolment": enrolment,
-        "key": state / state_name,  # stands for the key file of `peer`, beside which the state file lies
-        "learner": learner,
-    }
+    return PeerInputs(
+        example=example,
+        label_space=label_space,
+        learner=learner,
+        key=state / state_name,  # stands for the key file of `peer`, beside which the state file lies
+        secret=secret,
+        enrolment=enrolment,
+    )
 
 
 def _skip_finished_peers(options: ShardOptions, outcomes: _Outcomes) -> None:

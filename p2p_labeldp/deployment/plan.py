@@ -47,17 +47,31 @@ from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.runtime.address import Address
 
 
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Hosting:
+    """Where the containers of a deployment run.
+
+    Args:
+        hosts: Host name of each container of peers, or a function that chooses them.
+        learner: Host name of the learner.
+        cores: Number of cores that run the containers.
+        shards_return: Whether the platform brings back a shard that is missing, so that waiting for it pays.
+    """
+
+    hosts: Sequence[str] | HostsBySize
+    learner: str
+    cores: float
+    shards_return: bool = False
+
+
 def make(
     chosen: Config,
+    hosting: Hosting,
     *,
     peers: int,
-    hosts: Sequence[str] | HostsBySize,
-    learner: str,
     examples: Sequence[ShardContent] | None,
     settings: Sequence[str],
-    cores: float,
     has_fixed_count: bool = True,
-    shards_return: bool = False,
     count_is_given: bool = False,
 ) -> DeploymentPlan:
     """Creates all keys and assigns the peers to containers.
@@ -68,13 +82,9 @@ def make(
     Args:
         chosen: The learner's configuration, with ``settings`` applied.
         peers: Number of all peers.
-        hosts: Host name of each container of peers, or a function that chooses them.
-        learner: Host name of the learner.
         examples: Features and label of each peer; by default rows of the configuration's data set.
         settings: Changes to the configuration file, as given on the command line.
-        cores: Number of cores that run the containers.
         has_fixed_count: False if the number of clusters in ``chosen`` was suggested.
-        shards_return: Whether the platform brings back a shard that is missing, so that waiting for it pays.
         count_is_given: Whether the user gave the number of clusters, which a bundled configuration also has.
 
     Raises:
@@ -86,16 +96,19 @@ def make(
     sizes = tuple(sorted(Counter(clusters).values()))
     colluders = tolerated_colluders.threshold_for_known_peers(prepared)
     losses = _tolerated_losses(prepared, sizes, colluders)
+    hosts = hosting.hosts
     if callable(hosts):
         hosts = hosts(_bytes_of_a_member(prepared, examples), losses.shards_needed())
     if not any(parsed(setting).key.endswith(".minimum_size") for setting in settings):
         prepared = peer_limits.with_raised_minimum(prepared, shards=len(hosts))
     limits = peer_limits.of_round(prepared, sizes, colluders)
     learner_key = secure().to_hex()
-    address = Address(id_of(learner_key), learner, LEARNER_PORT)
+    address = Address(id_of(learner_key), hosting.learner, LEARNER_PORT)
     shards, enrolled_by = _deal_to_shards(prepared, examples, clusters[:peers], hosts, learner=address, limits=limits)
     effort = timing.effort_of(prepared, sizes, shards=len(hosts))
-    times, longest = timing.choose(prepared, effort.calls, shards=len(hosts), cores=cores, shards_return=shards_return)
+    times, longest = timing.choose(
+        prepared, effort.calls, shards=len(hosts), cores=hosting.cores, shards_return=hosting.shards_return
+    )
     fixed_settings = (*times, *_trust_settings(colluders, enrolled_by))
     # Another processor could find other clusters of a given size, so the learner gets these ones.
     has_size = chosen.clusters.size is not None or bool(prepared.division_note)

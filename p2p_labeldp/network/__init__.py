@@ -5,6 +5,7 @@ collector_host.py        runs the ``Collector`` of a real or a local learner, wh
 label_peer.py            runs one peer of labels; update_peer.py runs one of private updates
 process_context.py       what both get from their process
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
+peer_inputs.py           what an owner gives such a peer, for labels or updates
 peer_setup.py            all that a peer of labels needs to join; polling_peer.py has that for one of updates
 reachability.py          lets a peer join only after a request of the learner has reached it
 leaving.py               takes a peer out of its round at its owner's request

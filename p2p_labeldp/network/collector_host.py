@@ -28,6 +28,7 @@ from p2p_labeldp.network.round_metrics import RoundStatus
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.round_over import MissingVisitors, RoundOver
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.parties import collector_for
@@ -38,7 +39,7 @@ from p2p_labeldp.protocol.wire import CODEC
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes.bad_network import BadNetwork
 from p2p_labeldp.runtime.sockets.host import Host, Sink
-from p2p_labeldp.runtime.sockets.http import HttpClient, Rate
+from p2p_labeldp.runtime.sockets.http import ClientLimits, HttpClient, Rate, ServerLimits
 from p2p_labeldp.runtime.sockets.http.client import SPARE_CONNECTIONS
 from p2p_labeldp.runtime.sockets.lossy_sender import open_sender
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
@@ -206,7 +207,7 @@ async def open_host(setup: LearnerSetup, *, store: Sink | None = None) -> AsyncI
     async with (
         operating(setup.operator, setup.sink or (lambda _event: None)) as (monitor, sink),
         HttpClient(
-            spare_connections=SPARE_CONNECTIONS,
+            ClientLimits(spare_connections=SPARE_CONNECTIONS),
             tls=None if tls is None else tls.client,
             clock=setup.clock,
             keep_all=setup.keep_connections,
@@ -219,8 +220,7 @@ async def open_host(setup: LearnerSetup, *, store: Sink | None = None) -> AsyncI
             client=sender,
             sink=sink,
             store=store or setup.store,
-            max_connections=MAX_CONNECTIONS,
-            total_rate=TOTAL_RATE,
+            limits=ServerLimits(max_connections=MAX_CONNECTIONS, total_rate=TOTAL_RATE),
             clock=setup.clock,
             codec=CODEC,
         )
@@ -303,19 +303,17 @@ def _restore_collector(parameters: RoundParameters, setup: LearnerSetup, log: li
         check_same_parameters(parameters, opened.manifest)
 
     elapsed = max(time.time() - opened.manifest.opened, 0.0, *(event.at for event in log))
-    collector = collector_for(opened).restore(
-        log,
+    context = LearnerRoundContext(
         envelope=envelope,
         opened=opened,
         keys=keys,
-        round_keys=Keys(secret),
-        rng=random.SystemRandom(),
         adversary=parameters.adversary,
         fan_out=parameters.fan_out,
         ends_joining=parameters.ends_joining,
         flawless_network=parameters.flawless_network,
         least_flip=setup.least_flip,
     )
+    collector = collector_for(opened)(context, round_keys=Keys(secret), rng=random.SystemRandom(), log=log)
     return collector, elapsed
 
 

@@ -5,17 +5,16 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import replace
-from pathlib import Path
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
+from p2p_labeldp.data.labels import NO_LABEL
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import key_state, options, secret_or_id
 from p2p_labeldp.network.monitoring import operating
-from p2p_labeldp.network.own_features import GivenRow
+from p2p_labeldp.network.peer_inputs import PeerInputs
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
@@ -30,50 +29,42 @@ from p2p_labeldp.user_io.remedies import with_options
 
 @contextmanager
 def opened(
-    example: Example,
-    label_space: LabelSpace,
+    inputs: PeerInputs,
     *,
-    secret: bytes,
-    key: Path,
     place: tuple[str, int] | None,
-    learner: Address,
     contacts: Sequence[Address],
     policy: Policy,
     bind: str | None = None,
-    enrolment: str | bytes | None = None,
-    state: str | Path | None = None,
-    new_state: bool = False,
     another_roster: bool = False,
     label_budget: float | None = None,
-    given: GivenRow | None = None,
     once: bool = False,
     leave: bool = False,
 ) -> Iterator[PeerSetup]:
     """Yields the setup of a peer, and keeps its state file open until the block ends.
 
-    ``secret`` is the content of the file ``key``, and ``place`` has host and port, or is None for an outbound-only
-    peer. If the owner has ``given`` a row, the features come from it. ``enrolment`` is the name of its file, or its
-    content in the file of a shard. The other arguments are the options of the command ``peer``.
+    ``place`` has host and port, or is None for an outbound-only peer. The other arguments are the options of the
+    command ``peer``.
 
     Raises:
         ConfigurationError: The enrolment or the state file does not belong to the key, the state file is in use, an
             option does not fit whether the peer has a port, or the label is ``NO_LABEL`` although it is not spent.
     """
+    example, learner = inputs.example, inputs.learner
     _check_port(place, contacts=contacts, bind=bind, once=once)
     secret_or_id.check_secret_is_not_an_id(
-        secret, [policy.enrolment_key, *(party.peer_id for party in (learner, *contacts))]
+        inputs.secret, [policy.enrolment_key, *(party.peer_id for party in (learner, *contacts))]
     )
     needs_its_flips = own_cluster.needs_its_flips(policy, has_budget=label_budget is not None)
     host, port = place or (NOWHERE if needs_its_flips else MERGEABLE)
-    randomness = Secret(secret)
+    randomness = Secret(inputs.secret)
     keys = Keys(randomness.identity())
-    signed, signer = options.resolve_enrolment(enrolment, expected_peer=keys.peer_id)
+    signed, signer = options.resolve_enrolment(inputs.enrolment, expected_peer=keys.peer_id)
     policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     kept = key_state.open_beside(
-        key,
+        inputs.key,
         peer_id=keys.peer_id.hex(),
-        state=state,
-        new_state=new_state,
+        state=inputs.state,
+        new_state=inputs.new_state,
         another_roster=another_roster,
         label_budget=label_budget,
     )
@@ -88,7 +79,7 @@ def opened(
             keys=keys,
             coins=randomness,
             example=example,
-            label_space=label_space,
+            label_space=inputs.label_space,
             host=host,
             port=port,
             learner=learner,
@@ -98,7 +89,7 @@ def opened(
             store=kept,
             enrolment=signed,
             bind=bind,
-            given=given,
+            given=inputs.given,
             once=once,
             leave=leave,
         )

@@ -9,10 +9,8 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Self
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
-from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
-from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
+from p2p_labeldp.events import Ended, Event, Outcome, Reason
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.manifest import OpenedManifest
@@ -24,9 +22,8 @@ from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.settings import PeerSettings
 from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn, SteppedOut
-from p2p_labeldp.randomness import Randomness
-from p2p_labeldp.runtime.address import Address, has_port
 
 if TYPE_CHECKING:  # its module loads aiohttp, which a run without sockets does not need
     from p2p_labeldp.network.own_features import GivenRow
@@ -35,67 +32,28 @@ A_MOMENT_SECONDS = 0.1  # after the end of a round, so that rounding of clock re
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PeerSetup:
-    """Setup of one peer, the same for every kind of network.
+class PeerSetup(PeerSettings):
+    """The settings of one peer, with its state file and what its host needs. It is the same for every kind of network.
 
     Args:
-        coins: Source of the peer's random choices.
-        label_space: The classes that the round must have.
-        host: Host at which other peers reach it. An outbound-only peer has the host and port of ``NOWHERE``.
-        port: Port at which it listens and is reached; 0 for any free port.
-        bind: Address to listen on. By default this is ``host``.
-        contacts: Addresses of its bootstrap peers, through which it finds its cluster.
-        ordinal: Its index in a local run.
-        is_local: True if it joins only local runs, False if it joins only real rounds.
-        sequence: Sequence number of its peer record, larger than at any earlier start with the same key.
-        policy: Its privacy limits. Default: those of ``Policy``.
         store: Its state file. Peers of a local run have none.
-        enrolment: Enrolment signed for this peer; empty for open rounds.
+        bind: Address to listen on. By default this is ``host``.
         given: The row that its owner has given, from which it gets its features when it has the manifest.
-        once: Whether an outbound-only peer stops as soon as it has done all that is possible for the moment.
         leave: Whether the peer only leaves the round in its state file.
         only_round: Id of the round whose question its owner has answered. None: it joins the learner's open round.
-        is_attended: Whether a person is waiting at an outbound-only peer, so that it keeps polling every few seconds.
         on_no_manifest: Gets the reason, in place of the log, if the learner sends no manifest for some seconds.
         on_silence: Gets True, in place of the log, if the learner of an outbound-only peer stops answering during the
             round, and False if it answers again.
-        copy: The cluster that a local run has dealt it, if that is one of several copies.
     """
 
-    keys: KeyRing
-    coins: Randomness
-    example: Example
-    label_space: LabelSpace
-    host: str
-    port: int
-    learner: Address
-    contacts: tuple[Address, ...]
-    ordinal: int = 0
-    is_local: bool = False
-    sequence: int = 0
-    policy: Policy | None = None
     store: Store | None = None
-    enrolment: bytes = b""
     bind: str | None = None
     given: GivenRow | None = None
-    once: bool = False
     leave: bool = False
     only_round: bytes | None = None
-    is_attended: bool = False
     on_no_manifest: Callable[[str], None] | None = None
     on_silence: Callable[[bool], None] | None = None
-    copy: int | None = None
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
-
-    @property
-    def name(self) -> Name:
-        """The peer's name in events: its index in a local run, otherwise its id."""
-        return self.ordinal if self.is_local else self.keys.peer_id.hex()
-
-    @property
-    def has_port(self) -> bool:
-        """Whether the peer accepts connections."""
-        return has_port(self.host)
 
     @property
     def state_id(self) -> bytes:
@@ -340,32 +298,11 @@ class PeerSetup:
                 "the organiser has opened another round meanwhile, and your answer was not used for it; ask what its"
                 " question is, and start again"
             )
-        log = () if self.store is None else self.store.facts()
-        if (past := restart.read(log)) is not None:
+        if (past := self._last_round()) is not None:
             past.check_second_label(self.example.label_id, round_id=opened.round_id)
         kind = Peer if opened.manifest.masking is None else load_summing_peer()
-        return kind.restore(
-            log,
-            opened=opened,
-            example=self.example,
-            label_space=self.label_space,
-            keys=self.keys,
-            randomness=self.coins,
-            address=Address(self.keys.peer_id, self.host, self.port),
-            learner=self.learner,
-            contacts=self.contacts,
-            ordinal=self.ordinal,
-            study=self.is_local,
-            sequence=self.sequence,
-            policy=self.policy,
-            ledger=None if self.store is None else self.store.ledger(),
-            enrolment=self.enrolment,
-            state_id=self.state_id,
-            fan_out=fan_out,
-            once=self.once,
-            is_attended=self.is_attended,
-            copy=self.copy,
-        )
+        ledger = None if self.store is None else self.store.ledger()
+        return kind(self, opened, ledger=ledger, past=past, state_id=self.state_id, fan_out=fan_out)
 
 
 def _is_over(past: Past, now: float) -> bool:

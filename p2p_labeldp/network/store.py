@@ -1,7 +1,7 @@
 """State file of a peer or learner, an SQLite database.
 
-It holds a log of the current round, from which ``Peer.restore`` and ``Collector.restore`` continue after a restart. A
-peer's file also holds its ledger, which records every release of a label and is never erased.
+It holds a log of the current round, from which ``Peer`` and ``Collector`` continue after a restart. A peer's file
+also holds its ledger, which records every release of a label and is never erased.
 
 Each event is on disk before the call that stores it returns (WAL, ``synchronous=FULL``), and so before any message that
 depends on it is sent. The transaction that records a release also checks it against all earlier ones. A running party

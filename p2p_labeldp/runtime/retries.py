@@ -3,7 +3,7 @@
 A request without a reply was either lost or waits in a queue. Retrying it helps in the first case, and makes the queue
 longer in the second. A queue keeps the order of requests, so a reply to a later one shows that the earlier one is lost.
 TCP detects loss in the same way (RFC 8985). Retries are sent only on the ticks of an alarm, whose period is the *retry
-interval* (the argument ``beat``):
+interval* (``RetryPolicy.beat``):
 
     the last attempt of a request                                  is retried on the first tick
     failed, or got a temporary refusal                             after that
@@ -64,6 +64,33 @@ def timeout(pause: float) -> float:
     return min(WAIT_SECONDS, _MAX_OPEN_ATTEMPTS * pause)
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RetryPolicy:
+    """How soon, how long and how many requests are retried.
+
+    Args:
+        beat: The retry interval: seconds between two ticks of the retry alarm.
+        patience: The retry timeout: seconds until an unanswered request is retried, at most ``MAX_SECONDS_A_SEND``.
+        until: Time at which all attempts time out. On the last tick before it, every request is retried.
+        at_once: Maximum number of requests in flight. Those whose next attempt is due do not count.
+        max_backoff: Cap of the backoff after failed, refused and overtaken attempts, in seconds. Default: no backoff.
+        kinds: Number of kinds of requests that the sender retries, which share the rate of ``waiting.idle_backoff``.
+            With 0, as in a round without a grace period, the retry interval never grows.
+        tail_probe: Seconds after which an unanswered first attempt is repeated once, between the ticks. It is for a
+            single request. Default: no such repeat.
+        mail: That of the manifest, with which the retry interval can grow further (``waiting.long_backoff``).
+    """
+
+    beat: float
+    patience: float = MAX_SECONDS_A_SEND
+    until: float = math.inf
+    at_once: float = math.inf
+    max_backoff: float = 0.0
+    kinds: int = 0
+    tail_probe: float | None = None
+    mail: float = 0.0
+
+
 @dataclass(slots=True, eq=False)
 class _RetriedRequest:
     make: Callable[[], Try | None]
@@ -85,47 +112,14 @@ class _OpenAttempt:
 
 
 class Retries:
-    """Sends requests that share one retry alarm, and retries each until it has a final reply.
+    """Sends the requests of a state machine that share one retry alarm, and retries each until it has a final reply."""
 
-    Args:
-        machine: State machine of the sender.
-        alarm: Name of the retry alarm.
-        beat: The retry interval: seconds between two ticks of that alarm.
-        patience: The retry timeout: seconds until an unanswered request is retried, at most ``MAX_SECONDS_A_SEND``.
-        until: Time at which all attempts time out. On the last tick before it, every request is retried.
-        at_once: Maximum number of requests in flight. Those whose next attempt is due do not count.
-        max_backoff: Cap of the backoff after failed, refused and overtaken attempts, in seconds. Default: no backoff.
-        kinds: Number of kinds of requests that the sender retries, which share the rate of ``waiting.idle_backoff``.
-            With 0, as in a round without a grace period, the retry interval never grows.
-        tail_probe: Seconds after which an unanswered first attempt is repeated once, between the ticks. It is for a
-            single request. Default: no such repeat.
-        mail: That of the manifest, with which the retry interval can grow further (``waiting.long_backoff``).
-    """
-
-    def __init__(
-        self,
-        machine: Outbox,
-        alarm: str,
-        *,
-        beat: float,
-        patience: float = MAX_SECONDS_A_SEND,
-        until: float = math.inf,
-        at_once: float = math.inf,
-        max_backoff: float = 0.0,
-        kinds: int = 0,
-        tail_probe: float | None = None,
-        mail: float = 0.0,
-    ) -> None:
+    def __init__(self, machine: Outbox, alarm: str, policy: RetryPolicy) -> None:
         self._machine = machine
         self._alarm = alarm
-        self._retry_interval = max(LEAST_BEAT_SECONDS, beat)
-        self._retry_timeout = min(MAX_SECONDS_A_SEND, patience)
-        self._until = until
-        self._max_in_flight = at_once
-        self._max_backoff = max_backoff
-        self._request_kinds = kinds
-        self._mail = mail
-        self._tail_probe_seconds = tail_probe
+        self._policy = policy
+        self._retry_interval = max(LEAST_BEAT_SECONDS, policy.beat)
+        self._retry_timeout = min(MAX_SECONDS_A_SEND, policy.patience)
         self._tail_probe_alarm = f"{alarm}, early"
 
         self._open: dict[_RetriedRequest, bool] = {}  # requests without a final reply, and whether each is in `_due`
@@ -165,8 +159,8 @@ class Retries:
 
     def _idle_backoff(self, now: float) -> float:
         waited = now - self._progress_at
-        usual = waiting.idle_backoff(waited, kinds=self._request_kinds)
-        return max(usual, waiting.long_backoff(waited, mail=self._mail)) if self._mail else usual
+        usual = waiting.idle_backoff(waited, kinds=self._policy.kinds)
+        return max(usual, waiting.long_backoff(waited, mail=self._policy.mail)) if self._policy.mail else usual
 
     def _cancel_backoff(self, request: _RetriedRequest, now: float) -> None:
         """Cancels a request's backoff. If the next tick is far away, it retries at once, but only once per tick.
@@ -199,23 +193,23 @@ class Retries:
 
     def _clear_alarms(self) -> None:
         self._machine.clear_alarm(self._alarm)
-        if self._tail_probe_seconds is not None:
+        if self._policy.tail_probe is not None:
             self._machine.clear_alarm(self._tail_probe_alarm)
 
     def on_beat(self, now: float) -> None:
         """Retries the requests that are due. An alarm that fires late makes one tick, not all that it missed."""
-        if now > self._until or not self._open:
+        if now > self._policy.until or not self._open:
             return
         self._alarm_is_paused = self._has_skipped_tick = not self._has_room_in_queue
         if self._alarm_is_paused:
             return
         self._machine.set_alarm(self._alarm, now + max(self._retry_interval, self._idle_backoff(now)))
-        is_last = now + self._retry_interval > self._until
+        is_last = now + self._retry_interval > self._policy.until
         overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_attempt_at(one))]
         # A deferred attempt frees its slot like a lost one, so that a dead host cannot stall the sender.
         self._in_flight.difference_update(one for one in overdue if one.transit is Transit.SET_ASIDE)
         overdue = [one for one in overdue if one.transit is Transit.SENT]
-        if self._request_kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
+        if self._policy.kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
             overdue = sorted(overdue, key=lambda request: request.last_at)[:1]
         for request in overdue:
             self._make_due(request)
@@ -228,7 +222,7 @@ class Retries:
 
     def _delay_after_attempt(self, request: _RetriedRequest) -> float:
         if self._answered_attempt_at >= request.first_at and request.attempts <= _QUICK_ATTEMPTS:
-            grown = min(self._max_backoff, self._retry_interval * BACKOFF_FACTOR ** (request.attempts - 1))
+            grown = min(self._policy.max_backoff, self._retry_interval * BACKOFF_FACTOR ** (request.attempts - 1))
             return max(self._retry_interval, grown, _OVERDUE_FACTOR * self._reply_seconds)
         return silence(request.attempts, self._retry_timeout)
 
@@ -238,7 +232,10 @@ class Retries:
 
     def _send_due(self, now: float) -> None:
         while (
-            self._due and len(self._in_flight) < self._max_in_flight and self._has_room_in_queue and now <= self._until
+            self._due
+            and len(self._in_flight) < self._policy.at_once
+            and self._has_room_in_queue
+            and now <= self._policy.until
         ):
             request = self._due.popleft()
             attempt = request.make() if request in self._open else None
@@ -260,7 +257,7 @@ class Retries:
 
         to, message, then = attempt
         pause = self._retry_timeout if request.attempts == 1 else self._delay_after_attempt(request)
-        until = min(self._until, now + timeout(pause))
+        until = min(self._policy.until, now + timeout(pause))
         open_attempt = _OpenAttempt(request, then, sent_at=now)
         on_result = partial(self._handle_result, open_attempt)
         outgoing = self._machine.send(to, message, on_result, now, until, WAIT_SECONDS)
@@ -272,19 +269,19 @@ class Retries:
         self._plan_tail_probe(request, now)
 
     def _plan_tail_probe(self, request: _RetriedRequest, now: float) -> None:
-        if self._tail_probe_seconds is not None and request.attempts == 1 and request.transit is Transit.SENT:
-            due_at = now + self._tail_probe_seconds
+        if self._policy.tail_probe is not None and request.attempts == 1 and request.transit is Transit.SENT:
+            due_at = now + self._policy.tail_probe
             self._machine.set_alarm(self._tail_probe_alarm, due_at, partial(self._send_tail_probe, request))
 
     def _send_tail_probe(self, request: _RetriedRequest, now: float) -> None:
         """Repeats a first attempt that is still unanswered. The repeat does not count as an attempt."""
         is_unanswered = request in self._in_flight and request.attempts == 1 and request.transit is Transit.SENT
-        attempt = request.make() if is_unanswered and now <= self._until else None
+        attempt = request.make() if is_unanswered and now <= self._policy.until else None
         if attempt is None:
             return
         to, message, then = attempt
         on_result = partial(self._handle_result, _OpenAttempt(request, then, sent_at=now))
-        until = min(self._until, now + self._retry_timeout)
+        until = min(self._policy.until, now + self._retry_timeout)
         self._machine.send(to, message, on_result, now, until, WAIT_SECONDS)
 
     def _handle_move(self, open_attempt: _OpenAttempt, transit: Transit, now: float) -> None:
@@ -323,7 +320,7 @@ class Retries:
             if not is_due and request.transit is Transit.SENT:
                 self._failed[request] = None
             if reason != "timeout":
-                request.backoff = min(self._max_backoff, 2 * request.backoff or self._retry_interval)
+                request.backoff = min(self._policy.max_backoff, 2 * request.backoff or self._retry_interval)
                 request.not_before = now + request.backoff
         if reply is not None:
             self._reply_seconds = ((self._reply_seconds or now - sent_at) + now - sent_at) / 2

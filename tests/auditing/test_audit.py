@@ -37,6 +37,11 @@ def test_bound_is_near_the_expected_one_and_below_the_exact_epsilon():
     assert result.verdict is ConformanceVerdict.PASS
 
 
+def without_the_differing_label(draw):
+    """Returns a mechanism that runs both neighbouring data sets as the first."""
+    return lambda *, ones, rounds: draw(ones=0 if ones == 1 else ones, rounds=rounds)
+
+
 @pytest.mark.slow
 def test_audit_of_two_equal_data_sets_gives_0_on_40_seeds():
     # Each of the two ends has an error of 2.5e-5. A bound above 0 needs a difference of 5.7 standard deviations between
@@ -44,8 +49,8 @@ def test_audit_of_two_equal_data_sets_gives_0_on_40_seeds():
     for seed in range(40):
         draw = law_of_t(20, 0.1, seed)
         claim = {"cluster_size": 20, "flip_probability": 0.1, "trials": 50_000, "delta": 1e-3, "confidence": 1 - 5e-5}
-        assert audit(draw, **claim, against_itself=True).bound.epsilon_lower == 0.0
-        assert audit(draw, **claim, against_itself=True, both_directions=True).bound.epsilon_lower == 0.0
+        assert audit(without_the_differing_label(draw), **claim).bound.epsilon_lower == 0.0
+        assert audit(without_the_differing_label(draw), **claim, both_directions=True).bound.epsilon_lower == 0.0
         assert audit(draw, **claim).bound.epsilon_lower > 0.0
 
 

@@ -112,7 +112,8 @@ def test_exchange_grows_with_the_calls_and_the_report_phase_has_four_pauses():
 @pytest.mark.medium
 def test_deployed_exchange_has_time_for_the_calls_and_no_more():
     chosen = config.load("digits", ["clusters.count=12", "data.peers=736"], deployed=True)
-    plan = planning.make(chosen, peers=736, hosts=list("abcdefgh"), learner="l", examples=None, settings=[], cores=2)
+    hosting = planning.Hosting(hosts=list("abcdefgh"), learner="l", cores=2)
+    plan = planning.make(chosen, hosting, peers=736, examples=None, settings=[])
     seconds = config.load("digits", plan.settings).exchange.deadlines.exchange
     assert plan.tolerated_loss == 0.25
     call_seconds = phase_lengths.calls_among(plan.cluster_sizes) * duration.CALL_SECONDS / 2

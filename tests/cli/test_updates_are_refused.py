@@ -60,8 +60,9 @@ def test_a_learner_refuses_the_file_of_an_earlier_deployment_until_the_setting_i
 
 
 def test_the_plan_of_a_round_of_labels_refuses():
+    hosting = plan.Hosting(hosts=["a"], learner="b", cores=1)
     with pytest.raises(ConfigurationError, match=LINE):
-        plan.make(config.load("updates"), peers=455, hosts=["a"], learner="b", examples=None, settings=(), cores=1)
+        plan.make(config.load("updates"), hosting, peers=455, examples=None, settings=())
 
 
 @pytest.mark.medium

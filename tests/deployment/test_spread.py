@@ -27,7 +27,8 @@ def prepared():
 
 def planned(prepared, examples=None):
     hosts = [f"host-{i}" for i in range(8)]
-    return plan.make(prepared.config, peers=PEERS, hosts=hosts, learner="l", examples=examples, settings=[], cores=1)
+    hosting = plan.Hosting(hosts=hosts, learner="l", cores=1)
+    return plan.make(prepared.config, hosting, peers=PEERS, examples=examples, settings=[])
 
 
 def clusters_by_port(prepared, made):

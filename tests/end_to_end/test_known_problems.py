@@ -37,7 +37,7 @@ from p2p_labeldp.network.monitoring import SHUTDOWN_SECONDS as OPERATORS_SECONDS
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
 from p2p_labeldp.protocol.messages import CallReply, Refusal
 from p2p_labeldp.reports.dashboard.server import FAREWELL_SECONDS
-from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
+from p2p_labeldp.runtime.sockets.http import ClientLimits, HttpClient, HttpServer
 from p2p_labeldp.runtime.sockets.http.connection import SHUTDOWN_SECONDS
 
 if not WINDOWS:
@@ -254,7 +254,7 @@ async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descri
     server = await asyncio.start_server(hang_up, "0.0.0.0", 0, backlog=1024)
     port = server.sockets[0].getsockname()[1]
     try:
-        async with client(max_connections=16) as c:
+        async with client(ClientLimits(max_connections=16)) as c:
             used = max(int(name) for name in os.listdir("/proc/self/fd")) + 1
             resource.setrlimit(resource.RLIMIT_NOFILE, (used + 60, hard))
 

@@ -22,11 +22,11 @@ SERVER = """
 import asyncio, sys
 sys.path.insert(0, ROOT)
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.runtime.sockets.http import HttpServer, connection, server
+from p2p_labeldp.runtime.sockets.http import HttpServer, ServerLimits, connection, server
 
 async def main():
     TWEAK
-    one = HttpServer(SigningKey(bytes([2]) * 32), lambda sender, body: b"%d" % len(body), OPTIONS)
+    one = HttpServer(SigningKey(bytes([2]) * 32), lambda sender, body: b"%d" % len(body), ServerLimits(OPTIONS))
     print(await one.start("127.0.0.1", 0), flush=True)
     await asyncio.Event().wait()
 
@@ -44,7 +44,7 @@ class Served:
     """Server in its own process.
 
     Args:
-        options: Keyword arguments of ``HttpServer``, as text.
+        options: Keyword arguments of ``ServerLimits``, as text.
         tweak: A statement that switches a limit off.
     """
 

@@ -31,6 +31,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.checks.policy import Policy
@@ -141,14 +142,8 @@ async def test_a_manifest_with_another_signer_is_refused_even_if_the_learner_sen
         try:
             await host.listen("127.0.0.1", port)
             rng = randomness.secure().gossip()
-            collector = Collector(
-                envelope=forge(envelope),
-                opened=opened,
-                keys=LEARNER,
-                round_keys=LEARNER,
-                rng=rng,
-                adversary="malicious",
-            )
+            context = LearnerRoundContext(envelope=forge(envelope), opened=opened, keys=LEARNER, adversary="malicious")
+            collector = Collector(context, round_keys=LEARNER, rng=rng)
             host.start(collector, elapsed=0.0)
             where = Address(LEARNER.peer_id, "127.0.0.1", port)
             await run_peers(parties(tmp_path, ports, where, keep=None), events.append)

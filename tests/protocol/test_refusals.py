@@ -18,7 +18,6 @@ from support.inputs.limit_cases import CASES, case_of
 from support.inputs.peer_limits import limits
 from support.inputs.refused_rosters import bad_rosters
 from support.rounds import limited_peers
-from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
@@ -28,7 +27,6 @@ from support.rounds.hand_driven_round import (
     example,
     keys,
     open_round,
-    peer_arguments,
     peer_given_roster,
     peer_records,
     record,
@@ -92,21 +90,18 @@ def peer_with_enrolment(enrolment, *, label, keys_in_manifest=ENROLMENT_KEYS):
 
 
 def peer_in_a_repeated_masked_sum(*, label):
-    arguments = peer_arguments(label=label, opened=MASKED_ROUND, ledger=Ledger([MASKED_SUM]))
-    driver = Driver(SummingPeer(**arguments))
-    driver.start()
-    return driver
+    return started_peer(kind=SummingPeer, label=label, opened=MASKED_ROUND, ledger=Ledger([MASKED_SUM]))
 
 
 def deployed_peer_with_an_earlier_flip(*, label, budget=None, **limits):
     ledger = Ledger([release()], another_roster=True, budget=budget)
-    return started_peer(label=label, opened=DEPLOYED_ROUND, study=False, ledger=ledger, policy=Policy(**limits))
+    return started_peer(label=label, opened=DEPLOYED_ROUND, is_local=False, ledger=ledger, policy=Policy(**limits))
 
 
 def round_scenarios():
     with_swapped_classes = release(label_space=LabelSpace(classes=("yes", "no")).digest)
     scenarios = {
-        "a short exchange phase": partial(started_peer, opened=HURRIED_ROUND, study=False),
+        "a short exchange phase": partial(started_peer, opened=HURRIED_ROUND, is_local=False),
         "another mechanism": partial(started_peer, policy=Policy(mechanism="masked_counts")),
         "more than the defaults allow": partial(
             started_peer, opened=open_round(target_epsilon=2.0), policy=policy_of()
@@ -186,7 +181,7 @@ def peer_that_distrusts_the_learner(*, label):
     return committed_peer(
         label=label,
         opened=opened,
-        study=False,
+        is_local=False,
         ordinal=0,
         members=sorted(MEMBERS, key=lambda number: keys(number).peer_id),
         records=peer_records((2, 3, 4, 5), opened=opened, ordinal=0),

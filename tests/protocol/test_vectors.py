@@ -26,6 +26,7 @@ from p2p_labeldp.protocol.messages import TOPIC, GetRoster, PoolReply, Post, Pus
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.rules.channel import Channel
+from p2p_labeldp.protocol.peer.settings import PeerSettings
 from p2p_labeldp.protocol.stored_events import Posted
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
@@ -183,18 +184,18 @@ def test_numbers_of_the_roster_check():
 def test_a_peer_accepts_only_the_rosters_that_break_no_rule(case):
     section = VECTORS["rosters"]
     keys = KEYS[section["peer"]]
-    peer = Peer(
-        opened=OPENED,
+    settings = PeerSettings(
         example=Example(features=(0.5, -2.0), label=0),
         label_space=OPENED.label_space,
         keys=keys,
-        randomness=Secret(bytes(32)),
-        address=Address(keys.peer_id, "alice.example", 7401),
+        coins=Secret(bytes(32)),
+        host="alice.example",
+        port=7401,
         learner=Address(LEARNER.peer_id, "learner.example", 7400),
         contacts=(),
         policy=Policy(epsilon=section["max_epsilon"]),
-        state_id=section["state"],
     )
+    peer = Peer(settings, OPENED, state_id=section["state"])
     peer.start(0.0)
     peer.receive(Push(OPENED.round_id, TOPIC, RECORDS[1:]), KEYS["bob"].peer_id, 0.0)
     peer.wake(60.0)

@@ -29,6 +29,7 @@ from p2p_labeldp.engines import population
 from p2p_labeldp.events import Accepted, Listed
 from p2p_labeldp.experiment import central_release, configured_data, judging
 from p2p_labeldp.experiment.real_round import deployed_learner, public_round
+from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.network import collector_host
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
@@ -205,7 +206,7 @@ class RealLearner:
         setup = collector_host.LearnerSetup(keys=LEARNER, host="127.0.0.1", port=1)
         with pytest.MonkeyPatch.context() as patch, claimed("out") as out:
             patch.setattr(collector_host, "run_learner", self._run_learner)
-            asyncio.run(deployed_learner.lead(prepared, setup, asyncio.Event(), say=print, out=out))
+            asyncio.run(deployed_learner.lead(prepared, setup, asyncio.Event(), OperatorMessages(say=print), out=out))
 
 
 RUNS = {

@@ -16,7 +16,7 @@ from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.runtime import retries
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.outgoing import Transit
-from p2p_labeldp.runtime.retries import Retries
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy
 
 
 class Caller(StateMachine):
@@ -28,7 +28,11 @@ class Requests(Driver):
 
     def __init__(self, count, **settings):
         super().__init__(Caller())
-        self.retries, self.results, self.hurry = Retries(self.machine, "beat", beat=1.0, **settings), [], []
+        self.retries, self.results, self.hurry = (
+            Retries(self.machine, "beat", RetryPolicy(beat=1.0, **settings)),
+            [],
+            [],
+        )
         for number in range(count):
             made = address(number), Done(), lambda reply, *_: self.results.append(reply)
             self.hurry.append(self.retries.add(lambda made=made: made, 0.0))

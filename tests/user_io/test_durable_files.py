@@ -288,7 +288,7 @@ def test_the_folder_of_the_dialogue_is_on_disk(disk, state_directory):
 def test_the_folder_for_the_ledgers_of_a_shard_is_on_disk(disk, tmp_path):
     member = ShardPeer(key="ab" * 32, port=0, example=ShardContent(features=[1.0], label="no"))
     settings = Shard(learner=f"{ME}@learner:1", classes=["no", "yes"], host="shard", peers=[member])
-    shard.common_arguments(settings, member, tmp_path / "ledgers")
+    shard.inputs_of(settings, member, tmp_path / "ledgers")
     assert disk.has_name(tmp_path / "ledgers")
 
 

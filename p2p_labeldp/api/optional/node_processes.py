@@ -42,6 +42,7 @@ from p2p_labeldp.runtime.processes import (
 )
 from p2p_labeldp.runtime.processes.bad_network import BadNetwork
 from p2p_labeldp.runtime.processes.event_pipe import EventPipe, write_output
+from p2p_labeldp.runtime.processes.round_processes import PeerBatches
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.host import Sink
 from p2p_labeldp.runtime.sockets.http import HttpClient
@@ -111,11 +112,8 @@ def play(run: NodeRun) -> dict[int, Any]:
             learner=_MODULE,
             zygote=_MODULE,
             block=block,
-            peers=len(own),
+            peers=PeerBatches(count=len(own), packed=1, prepare=lambda: shared, specs=lambda _learner: own),
             order=lambda _waited: (b"", None),
-            prepare=lambda: shared,
-            specs=lambda _learner: own,
-            packed=1,
             on_event=take,
             simulated_period=_PERIOD_SECONDS,
             network=network,

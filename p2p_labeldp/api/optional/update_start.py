@@ -20,4 +20,4 @@ def opened(
     start: PeerStart, limits: UpdatePolicy, on_run: Callable[[OpenedFederation], None]
 ) -> AbstractContextManager[peer.UpdatePeer]:
     """Sets up the peer. ``on_run`` gets the run when the peer has accepted it."""
-    return peer.opened(policy=limits, on_run=on_run, **start.common_arguments())
+    return peer.opened(start.inputs(), policy=limits, on_run=on_run)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -71,13 +71,6 @@ MAX_SCENARIOS = 10**6
 BROKEN = 1
 
 
-class ProtocolVariant(TypedDict):
-    """Protocol variant to simulate: the mechanism, and whether a phase ends as soon as all peers are done."""
-
-    mechanism: str
-    early_endings: bool
-
-
 def command(
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of the first scenario, 0 to 2^64 - 1.")] = 0,
     faults: Annotated[str, typer.Option(metavar="PRESET", help="Kind of faults.")] = "any",
@@ -123,9 +116,11 @@ def command(
         raise ConfigurationError(
             "given with --scenarios, but faults can be chosen only for a single scenario", field="--only"
         )
-    kind = ProtocolVariant(mechanism=mechanism, early_endings=early_endings)
+    kind = search.ScenarioKind(
+        preset=faults, mechanism=mechanism, early_endings=early_endings, adversary=adversary, sites=sites
+    )
     if scenarios == 1:
-        scenario = search.drawing(faults, adversary=adversary, sites=sites, **kind)(seed)
+        scenario = kind.scenario(seed)
         if only is not None:
             scenario = search.only(scenario, _parse_indices(only))
         verdict = search.play(scenario)
@@ -136,9 +131,9 @@ def command(
         is_broken = bool(verdict.broken)
     else:
         with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
-            summary = search.search(seed, faults, scenarios, dask=dask, adversary=adversary, sites=sites, **kind)
+            summary = search.search(seed, kind, scenarios, dask=dask)
         record = {**msgspec.to_builtins(summary), "failed": summary.failed}
-        parts = _about_search(summary, **kind)
+        parts = _about_search(summary, mechanism=mechanism, early_endings=early_endings)
         is_broken = summary.failed
     record["outcomes"] = with_all_outcomes(record["outcomes"])
     if as_json:

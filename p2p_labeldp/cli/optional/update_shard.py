@@ -5,7 +5,7 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 
 from p2p_labeldp.cli.optional.update_peer import announcer
-from p2p_labeldp.cli.shard import ShardKind, common_arguments
+from p2p_labeldp.cli.shard import ShardKind, inputs_of
 from p2p_labeldp.cli.usage.shard import ShardOptions
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.optional.updates import peer
@@ -22,10 +22,7 @@ class UpdateShard(ShardKind):
             limits = peer.policy_of(options.policy, bind=serving.bind, listen=has_port_or_contacts)
         announce = announcer(serving.say, budget=limits.budget)
         state = Path(options.state)
-        return [
-            peer.opened(**common_arguments(shard, member, state), policy=limits, on_run=announce)
-            for member in shard.peers
-        ]
+        return [peer.opened(inputs_of(shard, member, state), policy=limits, on_run=announce) for member in shard.peers]
 
     def announce(self, options: ShardOptions, count: int) -> None:
         if not options.serving.log_json:

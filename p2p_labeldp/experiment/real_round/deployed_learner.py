@@ -25,7 +25,7 @@ from p2p_labeldp.experiment.real_round import (
 )
 from p2p_labeldp.experiment.real_round.ignored_settings import about_ignored_settings
 from p2p_labeldp.experiment.real_round.kept_events import KeptEvents
-from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus, OperatorMessages
 from p2p_labeldp.experiment.real_round.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
@@ -49,13 +49,10 @@ async def lead(
     prepared: PreparedRun,
     setup: LearnerSetup,
     stopped: asyncio.Event,
+    messages: OperatorMessages,
     *,
-    say: Callable[[str], None],
     progress: Progress | None = None,
     out: RunDirectory | None = None,
-    warn: Callable[[str], None] | None = None,
-    how_to_end: str = "stop the learner",
-    joined_text: Callable[[], str | None] = lambda: None,
     on_result: Callable[[Run], None] = lambda _done: None,
 ) -> Run:
     """Opens one round as the learner of a deployment, waits for its end, and trains on what was reported.
@@ -67,13 +64,8 @@ async def lead(
         setup: The learner's keys, address and state file. If it has a ``sink``, events go there.
             Afterwards the caller must erase the round from the state file.
         stopped: Ends the round early when it is set.
-        say: Receives lines of progress.
         progress: Is notified of each stage and event. The number of peers is unknown and given as 0.
         out: Directory for the result.
-        warn: Receives the lines about ignored settings, a single cluster, and clusters that wait for missing members or
-            are not merged. By default ``say`` does.
-        how_to_end: Tells the operator in those lines what ends the round.
-        joined_text: Returns who has joined, for the lines of progress; or None if their number is enough.
         on_result: Gets the run once it is saved. The learner may then still linger, to repeat lost receipts.
 
     Raises:
@@ -82,7 +74,7 @@ async def lead(
     """
     began = time.monotonic() - prepared.seconds
     progress = progress or NoProgress()
-    warn = warn or say
+    say, warn = messages.say, messages.warn
     opening = _check_opening(prepared, setup)
     prepared = opening.prepared
     parameters = prepared.deployed_parameters
@@ -95,14 +87,7 @@ async def lead(
 
     so_far = ResultSoFar(out, kept.events, partial(train, untested=first_figures.ONLY_AT_THE_END), warn)
     status = LearnerStatus(
-        parameters.deadlines,
-        say,
-        setup.watcher,
-        grace_period=parameters.grace_period,
-        warn=warn,
-        meanwhile=so_far.update,
-        how_to_end=how_to_end,
-        joined_text=joined_text,
+        parameters.deadlines, messages, setup.watcher, grace_period=parameters.grace_period, meanwhile=so_far.update
     )
     real_pace = replace(prepared.pace, clock="real")
     progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=real_pace)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -36,40 +37,52 @@ _LONG_WAIT_SECONDS = 3600.0
 _number = partial(counted, separators=True)
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OperatorMessages:
+    """Where the lines for a learner's operator go, and the parts of them that depend on how the learner was started.
+
+    Args:
+        say: Gets the lines of progress.
+        on_warning: Gets the lines about ignored settings, a single cluster, and clusters that wait for missing members
+            or are not merged. By default ``say`` does.
+        how_to_end: Tells the operator in those lines what ends the round.
+        joined_text: Returns who has joined, or None if their number is enough.
+    """
+
+    say: Callable[[str], None]
+    on_warning: Callable[[str], None] | None = None
+    how_to_end: str = "stop the learner"
+    joined_text: Callable[[], str | None] = lambda: None
+
+    def warn(self, line: str) -> None:
+        """Passes on a line that needs the operator's attention."""
+        (self.on_warning or self.say)(line)
+
+
 class LearnerStatus:
     """Reports progress every 10 to 15 seconds unless it has long been stalled, and joins and phases at once.
 
     Args:
         deadlines: Those of the manifest. Phases can end earlier.
-        say: Gets each line.
         watcher: Also gets the learner's host, unless it is None.
         grace_period: Seconds by which the round can outlast its deadlines.
-        warn: Gets the lines about waiting clusters. By default ``say`` does.
         meanwhile: Called with the learner and ``now``, whenever it is seen to wait.
-        how_to_end: Tells the operator what ends the round.
-        joined_text: Returns who has joined, or None if their number is enough.
     """
 
     def __init__(
         self,
         deadlines: Deadlines,
-        say: Callable[[str], None],
+        messages: OperatorMessages,
         watcher: HostWatcher | None = None,
         *,
         grace_period: float = 0.0,
-        warn: Callable[[str], None] | None = None,
         meanwhile: Callable[[Collector, float], None] = lambda _collector, _now: None,
-        how_to_end: str = "stop the learner",
-        joined_text: Callable[[], str | None] = lambda: None,
     ) -> None:
-        self._joined_text = joined_text
         self._deadlines = deadlines
-        self._say = say
+        self._messages = messages
         self._watcher = watcher
         self._grace_period = grace_period
-        self._warn = warn or say
         self._meanwhile = meanwhile
-        self._how_to_end = how_to_end
         self._awaited: dict[int, list[bytes]] = {}
         self._forecast = Forecast()
         self._said_forecast = Forecast()
@@ -131,11 +144,11 @@ class LearnerStatus:
         self._said_of_merging = bool(grouping.unions) or grouping.is_declined
         if grouping.unions:
             peers = _number(sum(map(len, grouping.unions)), "peer")
-            self._say(
+            self._messages.say(
                 f"note: clusters were too small, so {peers} are in {_number(len(grouping.unions), 'merged roster')}"
             )
         elif grouping.is_declined:
-            self._warn("warning: " + low_turnout.explain_declined_merging(grouping))
+            self._messages.warn("warning: " + low_turnout.explain_declined_merging(grouping))
 
     def report_progress(
         self, now: float, *, joined: int, expected: int = 0, progress: PhaseProgress | None = None
@@ -158,7 +171,7 @@ class LearnerStatus:
             progressed_at=unix_time(self._changed_at, now=now),
             deadline=unix_time(self._next_deadline(now), now=now),
         )
-        shard_hint.say_once(self._say, stalled_seconds=now - self._changed_at)
+        shard_hint.say_once(self._messages.say, stalled_seconds=now - self._changed_at)
         self._say_progress(now, phase, is_working=progress is not None)
 
     def _say_progress(self, now: float, phase: str, *, is_working: bool) -> None:
@@ -174,16 +187,19 @@ class LearnerStatus:
             return
         if self._members != self._said_members:
             self._said_members = self._members
-            self._say(stamped(now, f"{_number(self._members, 'peer')} in {_number(len(self._rosters), 'roster')}"))
+            self._messages.say(
+                stamped(now, f"{_number(self._members, 'peer')} in {_number(len(self._rosters), 'roster')}")
+            )
         if is_working and now < self._changed_at + waiting.SLOW_SECONDS:
-            self._say(stamped(now, state))  # a limit that is hours away would be taken for the time that is left
+            # A limit that is hours away would be taken for the time that is left.
+            self._messages.say(stamped(now, state))
             return
         future = self._describe_future(now)
         line = stamped(now, f"{state}; {future}")
-        has_names = phase == "join" and self._joined_text() is not None
+        has_names = phase == "join" and self._messages.joined_text() is not None
         if len(line) > wording.LINE_COLUMNS and not has_names:
             line = stamped(now, state if is_news else future)
-        self._say(line)
+        self._messages.say(line)
 
     def _is_joining(self, now: float) -> bool:
         return not self._rosters and now < self._deadlines.join
@@ -226,17 +242,17 @@ class LearnerStatus:
             size = len(collector.rosters[cluster].members)
             places = _describe_members(collector, awaited[cluster])
             missing = f"{len(awaited[cluster])} of {size} members"
-            self._warn(stamped(now, f"cluster {cluster} waits for {missing}: {places}"))
+            self._messages.warn(stamped(now, f"cluster {cluster} waits for {missing}: {places}"))
         self._forecast = Forecast.of(collector, awaited, now)
         if changed or self._forecast.differs_from(self._said_forecast):
             self._said_forecast = self._forecast
-            for line in self._forecast.lines(now, how_to_end=self._how_to_end):
-                self._warn(stamped(now, line))
+            for line in self._forecast.lines(now, how_to_end=self._messages.how_to_end):
+                self._messages.warn(stamped(now, line))
         if (manifest := collector.opened.manifest).mail and (changed or not self._said_last_roster):
             self._said_last_roster = True
             last = clock_time(manifest.last_roster_at - now)
             line = f"a peer must have its roster by {last}; after that it refuses the round, and keeps its label"
-            (self._warn if changed else self._say)(stamped(now, line))
+            (self._messages.warn if changed else self._messages.say)(stamped(now, line))
         if awaited:
             self._meanwhile(collector, now)
 
@@ -245,11 +261,11 @@ class LearnerStatus:
         self._delay = collector.find_roster_delay(now)
         if self._delay is not None and is_new_delay(self._delay, self._said_delay):
             self._said_delay = self._delay
-            self._say(stamped(now, describe_delay(self._delay, now)))
+            self._messages.say(stamped(now, describe_delay(self._delay, now)))
         if collector.left_out and not self._said_of_absence:
             self._said_of_absence = True
             peers = _number(collector.left_out, "peer")
-            self._say(stamped(now, f"the rosters leave out {peers} that had stopped coming or found no room"))
+            self._messages.say(stamped(now, f"the rosters leave out {peers} that had stopped coming or found no room"))
 
     @property
     def _members(self) -> int:
@@ -273,7 +289,7 @@ class LearnerStatus:
             return f"{_number(joined, 'peer')}, {progress.done:,} of {_number(progress.total, 'cluster')} complete"
         if phase == "join":
             peers = f"{joined:,} of {_number(expected, 'peer')}" if expected else _number(joined, "peer")
-            return self._joined_text() or f"{peers} joined"
+            return self._messages.joined_text() or f"{peers} joined"
         if phase == "report":
             return f"{self._reports:,} of {_number(self._members, 'peer')}"
         counts = []

@@ -29,6 +29,7 @@ from p2p_labeldp.optional.fault_search.scenario import (
 )
 from p2p_labeldp.protocol import report, roster, stored_events
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import AnyMessage, ManifestReply, Receipt, Report
 from p2p_labeldp.protocol.parties import collector_for
@@ -223,16 +224,19 @@ class ScenarioRun:
         return setup
 
     def _restore_collector(self) -> Collector:
-        return collector_for(self.cast.opened).restore(
-            self._disks[LEARNER].facts(),
+        context = LearnerRoundContext(
             envelope=self.cast.envelope,
             opened=self.cast.opened,
             keys=self.cast.learner_keys,
-            round_keys=self.cast.round_keys,
-            rng=generator(self._scenario.seed, COLLECTOR),
             adversary=self.study.terms.adversary,
             fan_out=self.study.terms.fan_out,
             ends_joining=self.study.terms.ends_joining,
+        )
+        return collector_for(self.cast.opened)(
+            context,
+            round_keys=self.cast.round_keys,
+            rng=generator(self._scenario.seed, COLLECTOR),
+            log=self._disks[LEARNER].facts(),
         )
 
     # -- called by the network -------------------------------------------------------------------------------------

@@ -4,7 +4,7 @@ import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from contextlib import closing
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 import msgspec
@@ -82,24 +82,40 @@ def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool, adversa
     return sum_scenario.draw(seed, preset, early_endings=early_endings)
 
 
-def drawing(
-    preset: str, *, mechanism: str, early_endings: bool, adversary: str | None = None, sites: int | None = None
-) -> Callable[[int], Scenario | StudyScenario]:
-    """Returns the function that draws the scenario of a seed: a study of so many ``sites``, or otherwise a round.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScenarioKind:
+    """What a search simulates: studies of so many ``sites``, or otherwise rounds, with the faults of a ``preset``.
+
+    With ``early_endings``, a phase ends as soon as all peers are done.
 
     Raises:
-        ConfigurationError: An argument does not fit a study.
+        ConfigurationError: A field does not fit a study.
     """
-    if sites is None:
-        return partial(draw, preset=preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary)
-    for option, value, allowed, reason in (
-        ("--mechanism", mechanism, ("resampling",), "a study runs only resampling"),
-        ("--adversary", adversary, (None, "malicious"), "a study always protects against a malicious learner"),
-        ("--early-endings", early_endings, (False,), "a study always ends as soon as all sites are done"),
-    ):
-        if value not in allowed:
-            raise ConfigurationError(f"given with --sites, but {reason}; leave it out", field=option)
-    return partial(study_scenario.draw, preset=preset, sites=sites)
+
+    preset: str
+    mechanism: str = "resampling"
+    early_endings: bool = False
+    adversary: str | None = None
+    sites: int | None = None
+
+    def __post_init__(self) -> None:
+        if self.sites is None:
+            return
+        for option, value, allowed, reason in (
+            ("--mechanism", self.mechanism, ("resampling",), "a study runs only resampling"),
+            ("--adversary", self.adversary, (None, "malicious"), "a study always protects against a malicious learner"),
+            ("--early-endings", self.early_endings, (False,), "a study always ends as soon as all sites are done"),
+        ):
+            if value not in allowed:
+                raise ConfigurationError(f"given with --sites, but {reason}; leave it out", field=option)
+
+    def scenario(self, seed: int) -> Scenario | StudyScenario:
+        """Draws the scenario of a seed."""
+        if self.sites is not None:
+            return study_scenario.draw(seed, preset=self.preset, sites=self.sites)
+        return draw(
+            seed, self.preset, mechanism=self.mechanism, early_endings=self.early_endings, adversary=self.adversary
+        )
 
 
 def play(drawn: Scenario | StudyScenario) -> ScenarioResult:
@@ -133,18 +149,14 @@ def shrink(drawn: Scenario | StudyScenario) -> list[int]:
 
 def search(
     first_seed: int,
-    preset: str,
+    kind: ScenarioKind,
     count: int,
     *,
     enough: int = 10,
     watch: Callable[[ScenarioResult], None] = lambda _: None,
-    mechanism: str = "resampling",
-    early_endings: bool = False,
     dask: str | None = None,
-    adversary: str | None = None,
-    sites: int | None = None,
 ) -> Summary:
-    """Runs the scenarios of ``count`` consecutive seeds, as ``drawing`` returns them.
+    """Runs the scenarios of ``count`` consecutive seeds.
 
     Args:
         enough: Number of failing scenarios after which the search stops.
@@ -155,11 +167,10 @@ def search(
     shifts: dict[int, dict[int, int]] = defaultdict(Counter)
     failures: list[Failure] = []
     messages = reports = finished = rounds = 0
-    draw_scenario = drawing(preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary, sites=sites)
     seeds = range(first_seed, first_seed + count)
     step = 1 if dask is None else SCENARIOS_A_TASK
     parts = [seeds[start : start + step] for start in range(0, count, step)]
-    with closing(tasks.results(partial(_play_all, draw_scenario), parts, dask=dask, ordered=True)) as results:
+    with closing(tasks.results(partial(_play_all, kind), parts, dask=dask, ordered=True)) as results:
         for verdict in itertools.chain.from_iterable(results):
             watch(verdict)
             finished += 1
@@ -170,12 +181,12 @@ def search(
             for size, shift in verdict.shifts:
                 shifts[size][shift] += 1
             if verdict.broken:
-                failures.append(failure(draw_scenario(verdict.seed), verdict))
+                failures.append(failure(kind.scenario(verdict.seed), verdict))
                 if len(failures) >= enough:
                     break
     return Summary(
         first_seed=first_seed,
-        preset=preset,
+        preset=kind.preset,
         scenarios=finished,
         messages=messages,
         reports=reports,
@@ -183,14 +194,14 @@ def search(
         mates_drawn=sum(sum(counts.values()) for counts in shifts.values()),
         mate_p_value=invariants.mate_p_value(shifts),
         failures=failures,
-        adversary=adversary,
-        sites=sites,
+        adversary=kind.adversary,
+        sites=kind.sites,
         rounds=rounds,
     )
 
 
-def _play_all(kind: Callable[[int], Scenario | StudyScenario], seeds: range) -> list[ScenarioResult]:
-    return [play(kind(seed)) for seed in seeds]
+def _play_all(kind: ScenarioKind, seeds: range) -> list[ScenarioResult]:
+    return [play(kind.scenario(seed)) for seed in seeds]
 
 
 def failure(drawn: Scenario | StudyScenario, verdict: ScenarioResult) -> Failure:

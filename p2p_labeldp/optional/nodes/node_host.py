@@ -4,7 +4,7 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.runtime.codec import Codec
 from p2p_labeldp.runtime.effects import Send
 from p2p_labeldp.runtime.sockets.host import Host, Sender
-from p2p_labeldp.runtime.sockets.http import Rate
+from p2p_labeldp.runtime.sockets.http import Rate, ServerLimits
 from p2p_labeldp.runtime.sockets.http.client import RateExceeded
 from p2p_labeldp.runtime.sockets.http.server import TOTAL_RATE
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
@@ -20,9 +20,8 @@ class NodeHost(Host):
     """
 
     def __init__(self, *, key: SigningKey, client: Sender, codec: Codec, clock: SharedClock | None = None) -> None:
-        super().__init__(
-            key=key, client=client, sink=lambda _event: None, clock=clock, codec=codec, sender_rate=NODE_RATE
-        )
+        limits = ServerLimits(sender_rate=NODE_RATE)
+        super().__init__(key=key, client=client, sink=lambda _event: None, clock=clock, codec=codec, limits=limits)
 
     def _log_failure(self, send: Send, error: Exception) -> None:
         if not isinstance(error, RateExceeded):

@@ -40,7 +40,7 @@ from p2p_labeldp.optional.sites.site_list import ForkedList, SiteList, open_appl
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import PoolReply, SiteReceipts, SiteReports
 from p2p_labeldp.protocol.round_outcome import Collected, Evidence
-from p2p_labeldp.runtime.sockets.http import HttpServer
+from p2p_labeldp.runtime.sockets.http import HttpServer, ServerLimits
 from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 
 LATE_PHASES = 6  # phase lengths that the learner waits for the reports of the last sites; an hour by default
@@ -91,7 +91,7 @@ class SitesLearner:
     """
 
     def __init__(self, invitation: Invitation, keys: Keys, store: Store, say: Say) -> None:
-        self.server = HttpServer(keys.signing_key, self._handle, sender_rate=relay.SITE_RATE)
+        self.server = HttpServer(keys.signing_key, self._handle, ServerLimits(sender_rate=relay.SITE_RATE))
         self.progress = progress_of(invitation, store)
         self.lobby = Lobby(SiteList(invitation).newest(self.progress.now.sites))
         self.round: HostedRound | None = None
@@ -321,7 +321,7 @@ class EndedStudy:
         self, invitation: Invitation, keys: Keys, progress: Saved[LearnerProgress], evidence: Evidence
     ) -> None:
         assert progress.now.opening is not None
-        self.server = HttpServer(keys.signing_key, self._handle, sender_rate=relay.SITE_RATE)
+        self.server = HttpServer(keys.signing_key, self._handle, ServerLimits(sender_rate=relay.SITE_RATE))
         self._study = invitation.study
         self._progress = progress
         self._sites = SiteList(invitation).newest(progress.now.sites)

@@ -11,8 +11,7 @@ import os
 import time
 from collections import Counter, defaultdict
 from contextlib import suppress
-from dataclasses import dataclass, field
-from functools import partial
+from dataclasses import dataclass, field, replace
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.optional.sites import messages
@@ -29,15 +28,14 @@ from p2p_labeldp.optional.sites.messages import (
 )
 from p2p_labeldp.optional.sites.services import ANSWER_SECONDS, CONNECTIONS
 from p2p_labeldp.optional.sites.site_list import ForkedList, SiteList
-from p2p_labeldp.runtime.sockets.http import HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import HttpServer, Rate, ServerLimits
 
 FETCH_SECONDS = 25.0  # proxies often close an idle connection after 30 s
 BATCH_BYTES = 1_000_000  # limit for one batch, and for the messages that one sender has waiting
 SITE_RATE = Rate(per_second=200.0, burst=4000.0)  # each of 200 rows sends about ten messages at a time
 TOTAL_RATE = Rate(per_second=2000.0, burst=20_000.0)
 NONCES = 1 << 18  # enough for the total rate
-
-letter_server = partial(HttpServer, sender_rate=SITE_RATE, total_rate=TOTAL_RATE, nonce_capacity=NONCES)
+LETTER_LIMITS = ServerLimits(sender_rate=SITE_RATE, total_rate=TOTAL_RATE, nonce_capacity=NONCES)
 
 
 @dataclass(slots=True)
@@ -52,7 +50,7 @@ class Relay:
     """Passes encrypted messages between the sites of one study. Start ``server`` to run it."""
 
     def __init__(self, invitation: Invitation, keys: Keys) -> None:
-        self.server = letter_server(keys.signing_key, self._handle, max_connections=4096)
+        self.server = HttpServer(keys.signing_key, self._handle, replace(LETTER_LIMITS, max_connections=4096))
         self._sites = SiteList(invitation)
         self._mailboxes: defaultdict[bytes, _Mailbox] = defaultdict(_Mailbox)
         self._waiting: Counter[bytes] = Counter()  # bytes, by sender: one site cannot use up the room of others

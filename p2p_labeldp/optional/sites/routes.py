@@ -35,7 +35,7 @@ from p2p_labeldp.optional.sites.services import ANSWER_SECONDS, FAILURES, Servic
 from p2p_labeldp.optional.sites.site_list import SiteList
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.sockets.http import HttpClient
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
 
 AGAIN_SECONDS = 1.0  # until a relay that failed is asked again
 
@@ -62,7 +62,7 @@ class Routes:
         client: HttpClient,
         relays: Sequence[ServiceClient],
     ) -> None:
-        self.server = relay.letter_server(keys.signing_key, lambda _sender, sealed: self.receive(sealed))
+        self.server = HttpServer(keys.signing_key, lambda _sender, sealed: self.receive(sealed), relay.LETTER_LIMITS)
         self.direct: dict[bytes, Direct] = {}  # result of the last direct call of each site
         self.relay_faults: dict[str, str] = {}
         self._keys = keys

@@ -17,7 +17,7 @@ from p2p_labeldp.optional.sites import messages
 from p2p_labeldp.optional.sites.messages import Record
 from p2p_labeldp.optional.sites.study import Service
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.sockets.http import connection_errors
+from p2p_labeldp.runtime.sockets.http import ClientLimits, connection_errors
 from p2p_labeldp.runtime.sockets.http import proxy as proxies
 from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused
 from p2p_labeldp.runtime.sockets.tls import create_system_context
@@ -44,9 +44,8 @@ class ServiceClient(HttpClient):
     def __init__(self, service: Service, peer_id: bytes, keys: Keys) -> None:
         proxy = proxy_for(service)
         super().__init__(
+            ClientLimits(max_connections=CONNECTIONS, to_one=CONNECTIONS),
             wall_clock=lambda: time.time() - self.ahead,
-            max_connections=CONNECTIONS,
-            to_one=CONNECTIONS,
             tls=create_system_context() if service.secure else None,
             proxy=None if proxy is None else str(proxy),
         )

@@ -109,15 +109,13 @@ async def lead(
         try:
             aggregator = await learner.served(
                 parameters,
-                keys=setup.keys,
+                listening,
                 choices=randomness.secure(),  # no saved secret, so that a stolen state file does not give past noise
                 host=host,
                 stopped=stopped,
-                store=setup.store,
                 join_seconds=run.join_seconds,
                 patience=run.patience,
                 on_start=status.watch,
-                columns=run.public.reading.columns,
             )
         finally:
             following.cancel()

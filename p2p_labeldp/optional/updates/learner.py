@@ -10,11 +10,10 @@ from collections.abc import Callable
 
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import Event
 from p2p_labeldp.network import changed_settings, stored_columns
-from p2p_labeldp.network.store import Store
+from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.optional.updates import signed_run
 from p2p_labeldp.optional.updates.engines.interface import PUBLIC_SEED, FederationTerms, model_of
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
@@ -29,38 +28,36 @@ LINGER_SECONDS = 0.5  # so that the last replies are sent
 
 async def served(
     parameters: FederationTerms,
+    setup: LearnerSetup,
     *,
-    keys: Keys,
     choices: RoundRandomness,
     host: Host,
     stopped: asyncio.Event,
-    store: Store | None = None,
     join_seconds: float = 0.0,
     patience: float = 0.0,
     on_start: Callable[[Aggregator], None] | None = None,
-    columns: Columns | None = None,
 ) -> Aggregator:
     """Opens a run, or continues an interrupted one, and serves it until every peer has the model or ``stopped`` is set.
 
     Args:
+        setup: Has the keys, the state file, and the columns, which are stored with a new run.
         choices: Source of the noise.
         host: Host that is already listening.
         stopped: Ends the run early. The model is then that of the last finished round.
-        store: Saved state of the learner; by default nothing is saved.
         join_seconds: As for ``Aggregator``.
         patience: As for ``Aggregator``.
         on_start: Gets the state machine, to show its progress.
-        columns: How the learner has read its table. They are stored with a new run.
 
     Raises:
         ConfigurationError: The saved run has other parameters, or its state is damaged.
     """
+    store = setup.store
     log = [] if store is None else store.facts()
     aggregator, elapsed = _create_or_restore_aggregator(
-        parameters, keys=keys, choices=choices, log=log, store=store, join_seconds=join_seconds, patience=patience
+        parameters, keys=setup.keys, choices=choices, log=log, store=store, join_seconds=join_seconds, patience=patience
     )
     if not log:
-        stored_columns.save(store, aggregator.envelope, columns)
+        stored_columns.save(store, aggregator.envelope, setup.columns)
     if on_start is not None:
         on_start(aggregator)
     host.start(aggregator, elapsed=elapsed)

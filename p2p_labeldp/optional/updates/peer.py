@@ -10,7 +10,6 @@ import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Self
 
 from p2p_labeldp.crypto.keys import Keys
@@ -18,11 +17,11 @@ from p2p_labeldp.data.labels import NO_LABEL, Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
 from p2p_labeldp.network import earlier_questions, key_state, options, secret_or_id
-from p2p_labeldp.network.own_features import GivenRow
+from p2p_labeldp.network.peer_inputs import PeerInputs
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.optional.updates.engines.interface import ContributorSpec, computes_of
-from p2p_labeldp.optional.updates.protocol.contributor import Contributor, PeerRandomness
+from p2p_labeldp.optional.updates.protocol.contributor import Contributor, ContributorSettings, PeerRandomness
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation, open_federation
 from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
 from p2p_labeldp.protocol.peer.checks.limit_declaration import PassedOn, RoundRefused
@@ -32,7 +31,6 @@ from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.question import tag_in
 from p2p_labeldp.protocol.stored_events import Described, Offered, RunClosed
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.sockets.host import Sink
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
@@ -88,19 +86,16 @@ class UpdatePeer(PollingPeer):
             self._warn_of_earlier_runs(opened.run_id)
             if self.on_run is not None:
                 self.on_run(opened)
-        return Contributor(
-            opened=opened,
-            compute=compute,
-            dummy=dummy,
+        settings = ContributorSettings(
             keys=self.keys,
             randomness=self.randomness,
             learner=self.learner,
             name=self.name,
             data_id=self.example.label_id,
             policy=self.policy,
-            ledger=self.ledger,
             enrolment=self.enrolment,
         )
+        return Contributor(settings, opened, compute=compute, dummy=dummy, ledger=self.ledger)
 
     def objection_to_question(self, manifest: bytes) -> str:
         """A peer answers every round of its run, so the result does not show whether it was sampled."""
@@ -192,18 +187,7 @@ def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
 
 @contextmanager
 def opened(
-    example: Example,
-    label_space: LabelSpace,
-    *,
-    secret: bytes,
-    key: Path,
-    learner: Address,
-    policy: UpdatePolicy,
-    enrolment: str | bytes | None = None,
-    state: str | Path | None = None,
-    new_state: bool = False,
-    on_run: Callable[[OpenedFederation], None] | None = None,
-    given: GivenRow | None = None,
+    inputs: PeerInputs, *, policy: UpdatePolicy, on_run: Callable[[OpenedFederation], None] | None = None
 ) -> Iterator[UpdatePeer]:
     """Gives a deployed peer, and keeps its state file open meanwhile. See ``deployed_peers.opened``.
 
@@ -211,16 +195,20 @@ def opened(
         ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use or
             has served for labels. Or the example has no label.
     """
+    example, learner = inputs.example, inputs.learner
     if example.label == NO_LABEL:
         raise ConfigurationError(
             "none is given, but every private update reads it; give one of the classes", field="label"
         )
-    secret_or_id.check_secret_is_not_an_id(secret, [policy.enrolment_key, learner.peer_id])
-    randomness = Secret(secret)
+    secret_or_id.check_secret_is_not_an_id(inputs.secret, [policy.enrolment_key, learner.peer_id])
+    randomness = Secret(inputs.secret)
     keys = Keys(randomness.identity())
-    signed, signer = options.resolve_enrolment(enrolment, expected_peer=keys.peer_id)
+    signed, signer = options.resolve_enrolment(inputs.enrolment, expected_peer=keys.peer_id)
     policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
-    with closing(key_state.open_beside(key, peer_id=keys.peer_id.hex(), state=state, new_state=new_state)) as store:
+    store = key_state.open_beside(
+        inputs.key, peer_id=keys.peer_id.hex(), state=inputs.state, new_state=inputs.new_state
+    )
+    with closing(store):
         if not all(isinstance(event, RunClosed | Described | Offered) for event in store.facts()):
             raise ConfigurationError(
                 "it has joined a round of labels, whose releases the limits of private updates do not count; use a"
@@ -235,10 +223,12 @@ def opened(
             patience=PATIENCE_SECONDS,
             example=example,
             randomness=randomness,
-            policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),
+            policy=policy.pinned(
+                classes=inputs.label_space.classes, features=len(example.features), learner=learner.peer_id
+            ),
             enrolment=signed,
             on_run=on_run,
-            given=given,
+            given=inputs.given,
         )
 
 

@@ -10,6 +10,7 @@ A round has four phases. Each may import those before it, but none of the later 
 The other modules serve several phases:
 
     collector.py        leads the learner through the round, and connects the phases
+    context.py          the round and the settings, which all parts read
     state.py            the states, and the messages that each one answers
     stragglers.py       limits the wait for the members of clusters that are too small
     leavers.py          knows the peers that have said that they leave

@@ -17,13 +17,13 @@ round with relaying (``mail_pool``).
 
 import random
 from collections.abc import Iterable, Iterator
-from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Name, Opened, Pooled, Settled, exported
+from p2p_labeldp.events import SHORT_ID, Counted, Event, Name, Opened, Pooled, Settled, exported
 from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.agreement.outlook import Outlook
 from p2p_labeldp.protocol.learner.agreement.pools import Pools
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.discovery.joining import LearnerJoining
 from p2p_labeldp.protocol.learner.discovery.postponement import RosterDelay
 from p2p_labeldp.protocol.learner.leavers import Leavers
@@ -36,7 +36,7 @@ from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
 from p2p_labeldp.protocol.learner.rosters.roster_signer import RosterSigner
 from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState, PhaseProgress
 from p2p_labeldp.protocol.learner.stragglers import Stragglers
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManifest
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     CallBack,
@@ -78,44 +78,26 @@ class Collector(StateMachine):
     """The learner in one round.
 
     Args:
-        envelope: The signed manifest.
-        keys: The learner's keys, which sign rosters and receipts.
         round_keys: Keys of this round, which open reports.
         rng: Chooses the peers to ask for records.
         log: Stored events of this round before a restart, the oldest first.
-        adversary: The adversary that the rosters name; None for masked sums.
-        fan_out: Number of gossip partners in each period, which it tells the peers. With 0 it does not wait for gossip.
-        ends_joining: Whether it stops waiting for the expected number of peers once nobody has joined for a long time.
-        flawless_network: Whether the clock is simulated, and no message is lost or slow.
-        least_flip: Smallest flip probability of a roster, which the learner has promised to the owners.
     """
 
     def __init__(
-        self,
-        *,
-        envelope: bytes,
-        opened: OpenedManifest,
-        keys: KeyRing,
-        round_keys: KeyRing,
-        rng: random.Random,
-        log: Iterable[Event] = (),
-        adversary: Adversary | None,
-        fan_out: int = 0,
-        ends_joining: bool = False,
-        flawless_network: bool = False,
-        least_flip: float = 0.0,
+        self, context: LearnerRoundContext, *, round_keys: KeyRing, rng: random.Random, log: Iterable[Event] = ()
     ) -> None:
         super().__init__()
+        opened, keys = context.opened, context.keys
         self.state = CollectorState.GATHERING
         self.name: Name = "learner"
-        self.envelope = envelope
+        self.envelope = context.envelope
         self.opened = opened
         self._keys = keys
         self._round_keys: KeyRing | None = round_keys  # dropped at the end of the round
         self._log = list(log)
 
         # Settings
-        self._fan_out = fan_out
+        self._fan_out = context.fan_out
         self._deadlines = opened.manifest.deadlines
         self._period = opened.manifest.gossip_period
         self._grace_period = opened.manifest.grace_period
@@ -124,26 +106,17 @@ class Collector(StateMachine):
         self._introductions = Introductions(self)
         self._joining = LearnerJoining(
             self,
-            envelope=envelope,
-            opened=opened,
-            keys=keys,
+            context,
             rng=rng,
-            adversary=adversary,
-            fan_out=fan_out,
-            ends_joining=ends_joining,
             is_gathering=lambda: self.state is CollectorState.GATHERING,
             on_newcomer=self._introductions.note,
             on_deadline=self._on_join_deadline,
         )
         self._signer = RosterSigner(
             self,
+            context,
             self._joining,
             self._introductions,
-            adversary=adversary,
-            opened=opened,
-            keys=keys,
-            flawless_network=flawless_network,
-            least_flip=least_flip,
             on_timetable=self._on_timetable,
             on_refusal=self._on_refusal,
             screen_roster_request=self._screen_roster_request,
@@ -175,11 +148,6 @@ class Collector(StateMachine):
         self.listened = 0.0  # seconds before ``start`` in which its host was there, but no peer came; the host sets it
 
         self.on_alarm("end", self.close)
-
-    @classmethod
-    def restore(cls, facts: Iterable[Event], **arguments: Any) -> Collector:
-        """Creates a learner from its log, the oldest event first, and the other arguments of the constructor."""
-        return cls(log=facts, **arguments)
 
     @property
     def over(self) -> bool:

@@ -33,7 +33,7 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.machine import StateMachine
-from p2p_labeldp.runtime.retries import Retries, Try
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try
 
 LINGER_SECONDS = 10.0  # after the last missing member has asked; enough for its further requests, and for lost receipts
 _END = "end"
@@ -77,7 +77,7 @@ class RoundOver(StateMachine):
         self._members = frozenset(members)
         self._receipts = receipts or {}
 
-        self._notices = Retries(self, "notices", beat=waiting.FIRST_PAUSE_SECONDS)
+        self._notices = Retries(self, "notices", RetryPolicy(beat=waiting.FIRST_PAUSE_SECONDS))
         self._notify_at: dict[bytes, Address] = {}
         self._is_over = False
 

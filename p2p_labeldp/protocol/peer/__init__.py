@@ -16,7 +16,7 @@ arguments, so that you can read it alone. Most parts get an ``Outbox`` for alarm
 ``context``, and the deadlines (``timeouts``). Those that may change the peer's state also get its ``phase``, or a
 function that ends the round.
 
-``state`` has what a peer holds in a round. After a crash, ``restart`` reads the last round from the peer's log, and
-``resumption`` continues it. ``public_events`` chooses what its program and its log are told. ``replaced_flip`` serves
-programs that plant a fault to try an audit.
+``settings`` has what a peer brings to a round, and ``state`` what it holds there. After a crash, ``restart`` reads the
+last round from the peer's log, and ``resumption`` continues it. ``public_events`` chooses what its program and its log
+are told. ``replaced_flip`` serves programs that plant a fault to try an audit.
 """

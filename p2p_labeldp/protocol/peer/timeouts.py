@@ -3,7 +3,7 @@
 from p2p_labeldp.defaults import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy
 
 ASK_TRIES = 4  # attempts of an unanswered call that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; more would leave too little time for a reply
@@ -71,13 +71,11 @@ class PeerSchedule:
     def make_learner_retries(
         self, out: Outbox, alarm: str, now: float, until: float, *, tail_probe: float | None = None
     ) -> Retries:
-        """Returns the retries of a request to the learner, which go on up to ``until``. ``Retries`` has the rest."""
+        """Returns the retries of a request to the learner, which go on up to ``until``. See ``RetryPolicy``."""
         retry_timeout = max(_MIN_LEARNER_TIMEOUT_SECONDS, (until - now) / _LEARNER_ATTEMPTS)
         retry_interval = self.repeat_seconds / 2
         kinds = 1 if self.has_grace_period else 0
-        return Retries(
-            out,
-            alarm,
+        policy = RetryPolicy(
             beat=retry_interval,
             patience=retry_timeout,
             until=until,
@@ -85,3 +83,4 @@ class PeerSchedule:
             tail_probe=tail_probe,
             mail=self.mail,
         )
+        return Retries(out, alarm, policy)

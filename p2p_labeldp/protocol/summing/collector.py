@@ -11,17 +11,19 @@ At the end each summed member has an accepted report and gets a receipt. The lab
 noisy counts of its cluster, so that any model can be trained.
 """
 
+import random
 from collections.abc import Iterable, Iterator
 from functools import partial
-from typing import Any
 
 import numpy as np
 
+from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.events import Counted, Event, Reason, Rejected, SumEnded
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.protocol.learner.agreement.outlook import Outlook
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.rosters import early_endings
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.state import CollectorState, PhaseProgress
@@ -42,7 +44,7 @@ from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.retries import Retries, Try
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try
 
 ALARM = "sums"
 TICK_PERIODS = 0.5  # the retry interval, in gossip periods
@@ -52,15 +54,19 @@ NOTICE_PERIODS = 2  # the retry timeout of a receipt, in gossip periods
 class SumCollector(Collector):
     """The learner in one round of masked counts. It takes the arguments of ``Collector``."""
 
-    def __init__(self, **brought: Any) -> None:
-        super().__init__(**brought)
+    def __init__(
+        self, context: LearnerRoundContext, *, round_keys: KeyRing, rng: random.Random, log: Iterable[Event] = ()
+    ) -> None:
+        super().__init__(context, round_keys=round_keys, rng=rng, log=log)
         self.ended: dict[int, SumEnded] = {}  # by group
         self._sums: dict[int, GroupSum] = {}  # in progress
         self._to_notify: list[bytes] = []  # members that do not know yet how their sum ended
         self._retry_interval = TICK_PERIODS * self._period
         retry_timeout = max(1.0, NOTICE_PERIODS * self._period)
         self._notices = Retries(
-            self, "notices", beat=self._retry_interval, patience=retry_timeout, kinds=bool(self._grace_period)
+            self,
+            "notices",
+            RetryPolicy(beat=self._retry_interval, patience=retry_timeout, kinds=bool(self._grace_period)),
         )
         self._handlers |= {ALARM: self._on_tick, early_endings.TIMETABLE_ALARM: self._on_rosters_delivered}
 

@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries, Try, is_final
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try, is_final
 
 # Requests of one group that are in flight. Members of a local run share a few cores, and with hundreds of them at work
 # at once, each would need longer than a request may take.
@@ -60,9 +60,7 @@ class GroupSum:
         self._deadlines = deadlines
         self._on_ended = ended
         retry_timeout = min(end - start for start, end in pairwise(deadlines)) / TRIES
-        self._new_retries = partial(
-            Retries, machine, f"sum {group}", beat=beat, patience=retry_timeout, at_once=AT_ONCE, kinds=has_grace_period
-        )
+        self._retry_policy = RetryPolicy(beat=beat, patience=retry_timeout, at_once=AT_ONCE, kinds=has_grace_period)
         self._has_grace_period = has_grace_period
         self._retry_interval = beat
         self._left_places: set[int] = set()
@@ -92,7 +90,7 @@ class GroupSum:
         if adder.step is Step.ENDED:
             self._on_ended(now)
         elif self._retries is None:
-            self._retries = self._new_retries()
+            self._retries = Retries(self._out, f"sum {self._group}", self._retry_policy)
             self._started_at = now
             self._news_at = now
             self._ticked_at = now

@@ -24,7 +24,7 @@ from p2p_labeldp.runtime.processes import orders, parent_death, pipes, process_t
 from p2p_labeldp.runtime.processes.event_pipe import EventPipe
 from p2p_labeldp.runtime.processes.orders import LauncherOrder
 from p2p_labeldp.runtime.sockets.host import Sink
-from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, ServerLimits
 from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS
 
@@ -94,7 +94,10 @@ async def talk_to_oneself(keys: Keys) -> None:
     """Warms up the HTTP code: starts a temporary server on 127.0.0.1 and sends it a few requests."""
     # No time passes for them, because the process can be stopped or starved.
     server = HttpServer(
-        keys.signing_key, lambda _sender, body: body, wall_clock=lambda: 1e9, read_timeout_seconds=NEVER_SECONDS
+        keys.signing_key,
+        lambda _sender, body: body,
+        ServerLimits(read_timeout_seconds=NEVER_SECONDS),
+        wall_clock=lambda: 1e9,
     )
     try:
         itself = Address(keys.peer_id, "127.0.0.1", await server.start("127.0.0.1", 0))

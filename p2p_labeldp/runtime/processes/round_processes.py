@@ -13,6 +13,7 @@ import threading
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import dataclass
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -41,6 +42,23 @@ _log = logging.getLogger(__name__)
 
 Argument = str | int | tuple[str, int]
 """An argument for a new process, or a descriptor that it inherits, either alone or after the name of an option."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeerBatches:
+    """The peers of a round, and what the process of each batch gets.
+
+    Args:
+        count: Number of peers.
+        packed: Number of peers in each process.
+        specs: Returns the data of each peer, from the learner's address.
+        prepare: Called while the processes start. Its result goes to all processes with peers, before their own data.
+    """
+
+    count: int
+    packed: int
+    specs: Callable[[Address], Sequence[msgspec.Struct]]
+    prepare: Callable[[], msgspec.Struct | None] = lambda: None
 
 
 class Processes(Signals, ABC):
@@ -149,12 +167,7 @@ class Processes(Signals, ABC):
             later=self._keeper.later,
         )
 
-    def feed(
-        self,
-        prepare: Callable[[], msgspec.Struct | None],
-        specs: Callable[[Address], Sequence[msgspec.Struct]],
-        packed: int,
-    ) -> None:
+    def feed(self, peers: PeerBatches) -> None:
         """Reads the learner's address, sends the peers their settings, and reads the learner's data.
 
         This runs in its own thread, because the settings are read only as fast as the processes start.
@@ -163,9 +176,9 @@ class Processes(Signals, ABC):
         def work() -> None:
             assert self._learner.stdout is not None
             try:
-                prepared = prepare()  # while the learner starts
+                prepared = peers.prepare()  # while the learner starts
                 if line := self._learner.stdout.readline().decode().strip():
-                    self._send_specs(prepared, specs(Address.parse(line)), packed)
+                    self._send_specs(prepared, peers.specs(Address.parse(line)), peers.packed)
                     self._output = self._learner.stdout.read()
             except BaseException as exc:
                 self._failure = exc

@@ -7,7 +7,7 @@ launcher waits for them. If the launcher ends, all other processes end too.
 
 import math
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -16,12 +16,11 @@ import msgspec
 
 from p2p_labeldp.errors import TransportError
 from p2p_labeldp.events import Ended, Event, Outcome, Reason, Traffic
-from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes import loopback_addresses, uses_spawn
 from p2p_labeldp.runtime.processes.bad_network import BadNetwork
 from p2p_labeldp.runtime.processes.local_round_clock import step_seconds
 from p2p_labeldp.runtime.processes.process_table import ProcessTable
-from p2p_labeldp.runtime.processes.round_processes import Processes
+from p2p_labeldp.runtime.processes.round_processes import PeerBatches, Processes
 from p2p_labeldp.runtime.processes.round_start import Order
 from p2p_labeldp.runtime.processes.spawned_processes import SpawnedProcesses
 
@@ -53,12 +52,9 @@ def conduct(
     learner: str,
     zygote: str,
     block: loopback_addresses.AddressBlock,
-    peers: int,
+    peers: PeerBatches,
     order: Order,
-    specs: Callable[[Address], Sequence[msgspec.Struct]],
-    packed: int,
     on_event: OnEvent,
-    prepare: Callable[[], msgspec.Struct | None] = lambda: None,
     simulated_period: float | None = None,
     network: BadNetwork | None = None,
 ) -> ProcessOutput:
@@ -66,12 +62,9 @@ def conduct(
 
     Args:
         block: Addresses of all parties. They are released at the end.
-        peers: Number of peers. A peer without an outcome counts as crashed.
+        peers: A peer without an outcome counts as crashed.
         order: Returns the data with which the learner opens the round.
-        specs: Returns the data of each peer, from the learner's address.
-        packed: Number of peers in each process.
         on_event: Called with each event as it arrives.
-        prepare: Called while the processes start. Its result goes to all processes with peers, before their own data.
         simulated_period: For the simulated clock, the protocol's shortest period in seconds. Default: the real clock.
         network: What goes wrong between the processes. Default: nothing.
 
@@ -89,12 +82,17 @@ def conduct(
         processes.leave_cores(0)  # before the table is written: only then do they start threads or fork
         simulated = simulated_period is not None
         table = ProcessTable.create(
-            processes.table_fd, peers=peers, packed=packed, simulated=simulated, learner=learner_place, network=network
+            processes.table_fd,
+            peers=peers.count,
+            packed=peers.packed,
+            simulated=simulated,
+            learner=learner_place,
+            network=network,
         )
-        opening = processes.begin(table, period=simulated_period or math.inf, peers=peers, order=order)
-        processes.feed(prepare, specs, packed)
+        opening = processes.begin(table, period=simulated_period or math.inf, peers=peers.count, order=order)
+        processes.feed(peers)
         events: list[Event] = []
-        running_peers = peers
+        running_peers = peers.count
         for event in processes.events(opening):
             events.append(event)
             opening.hear(event)
@@ -105,8 +103,8 @@ def conduct(
                     processes.stop_peers()
         learner_output = processes.finish()
         ended = {event.peer for event in events if isinstance(event, Ended)}
-        lost = [peer for peer in range(peers) if peer not in ended]
-        processes.log_dead_peers(lost, packed)
+        lost = [peer for peer in range(peers.count) if peer not in ended]
+        processes.log_dead_peers(lost, peers.packed)
         pids = table.pids()
     events += [Ended(peer=peer, outcome=Outcome.FAILED, reason=Reason.CRASHED) for peer in lost]
     traffic = [event for event in events if isinstance(event, Traffic)]

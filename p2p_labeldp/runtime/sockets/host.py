@@ -9,12 +9,11 @@ import asyncio
 import logging
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any, Protocol
 
-from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.crypto.nonces import DEFAULT_CAPACITY
 from p2p_labeldp.errors import (
     ConfigurationError,
     DeadlineExceeded,
@@ -30,10 +29,15 @@ from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets import shared_clock
 from p2p_labeldp.runtime.sockets.computer_sleep import Stopwatch
-from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate, ServerLimits
 from p2p_labeldp.runtime.sockets.http.client import RateExceeded, TrafficCount, describe_remote_fault, reports_transit
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
-from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE, Reply, Uncounted, refuse_as_gone
+from p2p_labeldp.runtime.sockets.http.server import (
+    PEER_LIMITS,
+    Reply,
+    Uncounted,
+    refuse_as_gone,
+)
 from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS, SharedClock
 from p2p_labeldp.runtime.sockets.tls import Tls
@@ -61,13 +65,27 @@ class SimulatedCrash(OSError):
     """
 
 
+def _for_simulated_clock(limits: ServerLimits, *, peers: int) -> ServerLimits:
+    """Makes room for all that each peer may send, because all peers send at the same instant."""
+    rate = limits.sender_rate.per_second * peers
+    burst = limits.sender_rate.burst * peers
+    return replace(
+        limits,
+        max_connections=limits.max_connections + peers,
+        total_rate=Rate(per_second=limits.total_rate.per_second + rate, burst=limits.total_rate.burst + burst),
+        nonce_capacity=limits.nonce_capacity + int(burst + 3 * limits.allowed_skew_seconds * rate),
+        read_timeout_seconds=NEVER_SECONDS,
+    )
+
+
 class Host:
-    """Connects one state machine to the network, the clock and the disk. ``HttpServer`` explains the limits.
+    """Connects one state machine to the network, the clock and the disk.
 
     Args:
         sink: Gets every event that others may see.
         store: Gets every event to persist, also private ones. The event must be on disk when the call returns.
             None stores nothing.
+        limits: Those of its server. On the simulated clock they grow with the number of peers.
         clock: Simulated clock of a local run. The host holds it until it starts, and while it waits for a reply.
             Default: real time.
         codec: Encodes and decodes the messages of the state machine's protocol.
@@ -93,34 +111,19 @@ class Host:
         sink: Sink,
         codec: Codec,
         store: Sink | None = None,
-        max_connections: int = 512,
-        total_rate: Rate = TOTAL_RATE,
+        limits: ServerLimits = PEER_LIMITS,
         clock: SharedClock | None = None,
-        sender_rate: Rate = SENDER_RATE,
     ) -> None:
         self._codec = codec
         if store is not None and isinstance(client, LossySender):
             raise ConfigurationError("a party with a state file cannot use a simulated network", field="conditions")
         if clock is None:
-            self.server = HttpServer(
-                key, self.handle, max_connections=max_connections, sender_rate=sender_rate, total_rate=total_rate
-            )
+            self.server = HttpServer(key, self.handle, limits)
         elif store is not None:
             raise ConfigurationError("a party with a state file cannot use the simulated clock", field="network.clock")
-        else:  # all peers send at the same instant, so there is room for all that each one may send
-            rate = sender_rate.per_second * clock.peers
-            burst = sender_rate.burst * clock.peers
-            self.server = HttpServer(
-                key,
-                self.handle,
-                max_connections=max_connections + clock.peers,
-                sender_rate=sender_rate,
-                total_rate=Rate(per_second=total_rate.per_second + rate, burst=total_rate.burst + burst),
-                nonce_capacity=DEFAULT_CAPACITY + int(burst + 3 * ALLOWED_SKEW_SECONDS * rate),
-                read_timeout_seconds=NEVER_SECONDS,
-                wall_clock=clock.unix_time,
-                monotonic=clock.time,
-            )
+        else:
+            widened = _for_simulated_clock(limits, peers=clock.peers)
+            self.server = HttpServer(key, self.handle, widened, wall_clock=clock.unix_time, monotonic=clock.time)
         self.server.is_private = self._is_unlogged
         self._faults = LimitedLog(_log.warning)
 

@@ -58,7 +58,7 @@ def test_all_peers_report_from_the_processes_that_they_had_to_share(monkeypatch,
     packings = []
 
     def conduct(conduct=launcher.conduct, **arguments):
-        packings.append(arguments["packed"])
+        packings.append(arguments["peers"].packed)
         return conduct(**arguments)
 
     pretend(monkeypatch, memory=memory_for_forks(10))

@@ -15,6 +15,7 @@ from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Ended, Exchanged, Outcome
 from p2p_labeldp.experiment.real_round import deployed_learner, public_round
+from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol import wire
@@ -56,7 +57,7 @@ async def play(out, monkeypatch, settings, *, printing_fails=False, **learner_op
     peers = [replace(peer, example=example, label_space=prepared.split.label_space) for peer in peers]
     running = asyncio.create_task(run_peers(peers, events.append))
     lead = deployed_learner.lead(
-        prepared, setup, asyncio.Event(), say=print, out=RunDirectory(out), on_result=on_result
+        prepared, setup, asyncio.Event(), OperatorMessages(say=print), out=RunDirectory(out), on_result=on_result
     )
     (ending,) = await asyncio.gather(lead, return_exceptions=printing_fails)
     assert isinstance(ending, BrokenPipeError) == printing_fails

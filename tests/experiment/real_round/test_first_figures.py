@@ -12,6 +12,7 @@ from p2p_labeldp import config
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.experiment import training
 from p2p_labeldp.experiment.real_round import deployed_learner, first_figures, public_round
+from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.experiment.real_round.result_so_far import ResultSoFar
 from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.network.peers import run_peers
@@ -32,7 +33,7 @@ async def conclude(folder, *, with_peers):
     running = [asyncio.create_task(run_peers(peers, lambda _event: None))] if with_peers else []
     with closing(Store(folder / "learner.state", peer_id=LEARNER.peer_id)) as store:
         setup = LearnerSetup(keys=LEARNER, host="127.0.0.1", port=port, store=store, linger=0.0)
-        done = await deployed_learner.lead(prepared, setup, asyncio.Event(), say=print)
+        done = await deployed_learner.lead(prepared, setup, asyncio.Event(), OperatorMessages(say=print))
     await asyncio.gather(*running)
     return done.result
 

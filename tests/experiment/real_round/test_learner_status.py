@@ -10,7 +10,7 @@ from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster, crash_after_ro
 from support.soak.restarts import ADVICE_TO_END
 
 from p2p_labeldp.events import Accepted, Pooled, Signed
-from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus, OperatorMessages
 from p2p_labeldp.network import round_metrics
 from p2p_labeldp.network.monitoring import Metrics
 from p2p_labeldp.protocol.learner.state import PhaseProgress
@@ -30,7 +30,7 @@ def signed(cluster, adversary):
 
 def test_each_phase_gets_a_line_at_once_and_other_changes_after_ten_seconds():
     said = []
-    status = LearnerStatus(DEADLINES, said.append)
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=said.append))
     status.report_progress(2.0, joined=1)
     status.report_progress(4.0, joined=1)
     steps = [
@@ -54,7 +54,7 @@ def test_each_phase_gets_a_line_at_once_and_other_changes_after_ten_seconds():
 
 def test_a_round_without_changes_gets_a_line_at_least_every_15_seconds():
     said = []
-    status = LearnerStatus(DEADLINES, said.append)
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=said.append))
     status.count_event(signed(0, None))
     for now in range(2, 100, 2):
         status.report_progress(now, joined=20)
@@ -64,7 +64,7 @@ def test_a_round_without_changes_gets_a_line_at_least_every_15_seconds():
 
 def test_gossip_calls_and_sums_show_how_far_they_are():
     said = []
-    status = LearnerStatus(DEADLINES, said.append)
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=said.append))
     status.report_progress(2.0, joined=40, progress=PhaseProgress("gossip", 1, 2))
     status.count_event(signed(0, None))
     status.report_progress(4.0, joined=40, progress=PhaseProgress("sums", 20, 80))
@@ -81,7 +81,10 @@ def test_gossip_calls_and_sums_show_how_far_they_are():
 @pytest.mark.parametrize(("start", "stamp"), [(100, " 100 s"), (47 * 3600, "47 h 00 min"), (20 * DAY, "20 days")])
 def test_every_line_of_a_large_round_fits_one_row_of_compose(start, stamp):
     said = []
-    status = LearnerStatus(Deadlines(join=30 * DAY, exchange=31 * DAY, closing=32 * DAY, report=33 * DAY), said.append)
+    status = LearnerStatus(
+        Deadlines(join=30 * DAY, exchange=31 * DAY, closing=32 * DAY, report=33 * DAY),
+        OperatorMessages(say=said.append),
+    )
     times = count(start, 200)
 
     def look_twice(progress=None):
@@ -104,7 +107,7 @@ def test_every_line_of_a_large_round_fits_one_row_of_compose(start, stamp):
 
 def test_a_patient_round_that_stands_still_gets_a_line_each_minute_for_an_hour():
     times = []
-    status = LearnerStatus(DEADLINES, lambda _line: times.append(now), grace_period=86_400)
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=lambda _line: times.append(now)), grace_period=86_400)
     for now in range(2, 3600, 2):
         status.report_progress(now, joined=20)
     assert max(later - earlier for earlier, later in pairwise([*times, 3600])) <= 60
@@ -128,14 +131,18 @@ def test_the_progress_counts_answered_calls_only_where_all_call_all(selections):
 
 def test_it_offers_no_reports_so_far_if_there_are_none():
     said = []
-    LearnerStatus(DEADLINES, said.append, grace_period=86_400).report_waits(waiting_cluster().learner, 200.0)
+    LearnerStatus(DEADLINES, OperatorMessages(say=said.append), grace_period=86_400).report_waits(
+        waiting_cluster().learner, 200.0
+    )
     assert "to end the round without any report" in said[-1]
 
 
 def test_in_compose_it_advises_up_before_the_end_of_the_round(monkeypatch):
     monkeypatch.setenv(CONTINUE_VARIABLE, "docker compose up")
     said = []
-    status = LearnerStatus(DEADLINES, said.append, grace_period=86_400, how_to_end="run `docker compose kill`")
+    status = LearnerStatus(
+        DEADLINES, OperatorMessages(say=said.append, how_to_end="run `docker compose kill`"), grace_period=86_400
+    )
     status.report_waits(waiting_cluster().learner, 200.0)
     assert re.findall("`(.*?)`", said[-1]) == ["docker compose up", "docker compose kill"]
     assert ADVICE_TO_END.findall(said[-1]) == ["kill"]  # the soak follows this advice
@@ -168,7 +175,7 @@ def metrics_at(now, status, monkeypatch, **counts):
 
 def test_the_log_and_the_metrics_show_that_peers_have_not_joined(monkeypatch):
     said = []
-    status = LearnerStatus(DEADLINES, said.append)
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=said.append))
     status.report_progress(2.0, joined=18, expected=24)
     assert metrics_at(100.0, status, monkeypatch, joined=18, expected=24) == {
         'phase{phase="join"}': 1,
@@ -183,7 +190,7 @@ def test_the_log_and_the_metrics_show_that_peers_have_not_joined(monkeypatch):
 
 
 def test_the_metrics_show_the_members_for_which_a_cluster_waits(monkeypatch):
-    status = LearnerStatus(DEADLINES, lambda _line: None, grace_period=86_400)
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=lambda _line: None), grace_period=86_400)
     status.count_event(signed(0, "malicious"))
     status.report_waits(waiting_cluster().learner, 200.0)
     metrics = metrics_at(200.0, status, monkeypatch, joined=SIZE, expected=SIZE)
@@ -192,7 +199,7 @@ def test_the_metrics_show_the_members_for_which_a_cluster_waits(monkeypatch):
 
 
 def test_the_manual_names_exactly_these_metrics():
-    status = LearnerStatus(DEADLINES, lambda _line: None)
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=lambda _line: None))
     status.report_progress(2.0, joined=0)
     manual = (Path(__file__).parents[3] / "docs/reference/operations.md").read_text(encoding="utf-8")
     section = manual.partition("### Alert on a stuck round")[2].partition("\n### ")[0]

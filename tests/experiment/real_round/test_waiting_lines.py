@@ -11,7 +11,7 @@ from support.rounds.recorded_round import THE_LEARNER, is_write
 from support.rounds.round_setup import LEARNER
 
 from p2p_labeldp.events import Pooled
-from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus, OperatorMessages
 from p2p_labeldp.protocol.learner.agreement.outlook import Prospect
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Call, GetPool, Report
@@ -40,7 +40,7 @@ class Operator:
     def _follow_new_learner(self):
         manifest = self.round.opened.manifest
         self.status = LearnerStatus(
-            manifest.deadlines, self._read, grace_period=manifest.grace_period, how_to_end=COMMAND
+            manifest.deadlines, OperatorMessages(say=self._read, how_to_end=COMMAND), grace_period=manifest.grace_period
         )
 
     def _read(self, line):

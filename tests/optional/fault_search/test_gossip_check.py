@@ -47,7 +47,7 @@ def gives_up_after_a_timeout(monkeypatch):
 @pytest.mark.usefixtures("gives_up_after_a_timeout")
 @pytest.mark.parametrize("early", [False, True])
 def test_the_search_finds_a_peer_that_gives_up_after_a_lost_message(early):
-    [failure] = search.search(0, "network", 200, early_endings=early, enough=1).failures
+    [failure] = search.search(0, search.ScenarioKind(preset="network", early_endings=early), 200, enough=1).failures
     assert all(line.startswith(UNFINISHED) for line in failure.broken)
     assert failure.faults
 

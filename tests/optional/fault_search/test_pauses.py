@@ -48,7 +48,9 @@ def test_the_search_finds_a_masked_sum_that_does_not_wait(monkeypatch):
         return self._started_at > 0 and now >= self._started_at + 10
 
     monkeypatch.setattr(GroupSum, "_is_overdue", is_overdue_after_ten_seconds)
-    [failure] = search.search(0, "pauses", 30, mechanism="masked_counts", early_endings=True, enough=1).failures
+    [failure] = search.search(
+        0, search.ScenarioKind(preset="pauses", mechanism="masked_counts", early_endings=True), 30, enough=1
+    ).failures
     assert "got no sum, although all parties came back in time" in failure.broken[0]
 
 

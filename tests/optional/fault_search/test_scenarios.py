@@ -32,7 +32,7 @@ WITHIN = 500  # scenarios in which each bug has to be found
 @pytest.fixture(scope="module")
 def broad_search():
     """The summary of a search with all kinds of faults."""
-    return search.search(FIRST_SEED, "any", SCENARIOS)
+    return search.search(FIRST_SEED, search.ScenarioKind(preset="any"), SCENARIOS)
 
 
 def mentions(violations, text):
@@ -85,7 +85,7 @@ READS_A_LABEL = "gave its flipped label to a member that the learner made up"
 @pytest.mark.parametrize("early", [False, True])
 def test_made_up_members_read_labels_in_an_open_round_and_none_in_a_closed_one(adversary, early):
     count = depth.choose(usual=1, full=3)
-    open_rounds = search.search(0, "open", count, adversary=adversary, early_endings=early)
+    open_rounds = search.search(0, search.ScenarioKind(preset="open", adversary=adversary, early_endings=early), count)
     assert len(open_rounds.failures) == count
     for failure in open_rounds.failures:
         assert mentions(failure.broken, READS_A_LABEL)
@@ -103,14 +103,14 @@ def test_the_search_finds_a_peer_that_does_not_check_enrolments(unchecked, monke
         monkeypatch.setattr(admission, "check", lambda *_, **__: None)
     else:
         monkeypatch.setattr(Policy, "against_manifest", lambda *_: None)
-    [failure] = search.search(0, "members", 40, enough=1).failures
+    [failure] = search.search(0, search.ScenarioKind(preset="members"), 40, enough=1).failures
     assert mentions(failure.broken, READS_A_LABEL)
 
 
 @pytest.mark.parametrize("options", [{"mechanism": "masked_counts"}, {"sites": 4}])
 def test_made_up_members_are_refused_where_they_are_not_simulated(options):
     with pytest.raises(ConfigurationError, match="--faults: 'members' given"):
-        search.search(0, "members", 1, **options)
+        search.search(0, search.ScenarioKind(preset="members", **options), 1)
 
 
 def test_a_malicious_member_that_events_name_by_its_id_still_counts_as_malicious():
@@ -177,7 +177,7 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
     assert broad_search.mates_drawn > 1000
     assert broad_search.mate_p_value > MATE_FAILURE
     mate_is_never_oneself(monkeypatch)
-    summary = search.search(0, "none", 100, adversary="curious")
+    summary = search.search(0, search.ScenarioKind(preset="none", adversary="curious"), 100)
     assert summary.failures == []
     assert summary.mate_p_value < MATE_FAILURE
     assert summary.failed
@@ -186,7 +186,7 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
 @pytest.mark.slow
 def test_a_failing_scenario_is_reduced_to_the_faults_it_needs(monkeypatch):
     BUGS["strangers_answered"].plant(monkeypatch)
-    [failure] = search.search(288, "mixed", 1, adversary="malicious").failures
+    [failure] = search.search(288, search.ScenarioKind(preset="mixed", adversary="malicious"), 1).failures
     drawn = scenario.draw(288, "mixed", adversary="malicious")
     assert len(drawn.faults) > 1
     assert [type(fault) for fault in failure.faults] == [Lie]

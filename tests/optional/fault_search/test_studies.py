@@ -28,7 +28,7 @@ FIRST_SEED = {
 @pytest.mark.parametrize("preset", presets.NAMES)
 def test_every_invariant_holds(preset):
     scenarios = 25 if preset in (presets.ANY, presets.SPLIT) else 4
-    summary = search.search(0, preset, scenarios, sites=5)
+    summary = search.search(0, search.ScenarioKind(preset=preset, sites=5), scenarios)
     assert not summary.failed, summary.failures
     assert summary.reports
 

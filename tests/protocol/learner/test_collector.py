@@ -31,6 +31,7 @@ from support.rounds.rules import ADVERSARIES
 from p2p_labeldp.events import Accepted, Rejected, exported
 from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import (
     TOPIC,
@@ -303,15 +304,8 @@ def test_closing_the_learner_keeps_accepted_reports(learner):
 def test_a_learner_that_restarts_after_the_closing_deadline_without_rosters_ends_its_round(adversary):
     learner = started_learner(adversary=adversary)
     learner.receive(manifest_request(1), keys(1).peer_id, 3.0)
-    machine = Collector.restore(
-        learner.persisted(object),
-        envelope=b"manifest",
-        opened=OPENED,
-        keys=LEARNER,
-        round_keys=ROUND,
-        rng=random.Random(1),
-        adversary=adversary,
-    )
+    context = LearnerRoundContext(envelope=b"manifest", opened=OPENED, keys=LEARNER, adversary=adversary)
+    machine = Collector(context, round_keys=ROUND, rng=random.Random(1), log=learner.persisted(object))
     restarted = Driver(machine)
     restarted.start(NOW)
     restarted.run(NOW + 10.0)

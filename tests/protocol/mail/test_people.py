@@ -7,7 +7,7 @@ from support.rounds.recorded_round import THE_LEARNER
 
 from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.events import Away, Ended, Outcome, Pooled, Reason
-from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus, OperatorMessages
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.learner.agreement import mail_pool
 from p2p_labeldp.protocol.learner.discovery import peer_records
@@ -131,7 +131,9 @@ def test_a_peer_that_was_left_out_is_told_so_and_keeps_its_label():
 def test_the_learner_says_once_why_the_rosters_wait_and_how_many_they_leave_out():
     played = hourly_round(quorum=0).visit(*ALL)
     lines = []
-    status = LearnerStatus(played.terms.deadlines, lines.append, grace_period=played.terms.patience)
+    status = LearnerStatus(
+        played.terms.deadlines, OperatorMessages(say=lines.append), grace_period=played.terms.patience
+    )
     for hour in range(4, 9):
         visit_on_the_hour(played, hours=[hour], peers=range(2, 8))
         status.report_waits(played.learner, played.network.now)

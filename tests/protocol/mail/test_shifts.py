@@ -8,7 +8,7 @@ from support.rounds.mail_round import DAY, HOUR, MailRound
 from support.rounds.recorded_round import THE_LEARNER
 
 from p2p_labeldp.events import Pooled
-from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus, OperatorMessages
 from p2p_labeldp.experiment.real_round.organiser import describe
 from p2p_labeldp.protocol.learner import outages
 from p2p_labeldp.protocol.learner.discovery import attendance
@@ -123,7 +123,9 @@ def test_an_early_start_does_not_wait_for_the_absent_member_of_a_small_cluster()
 
 def lines_of_learner(played):
     lines = []
-    status = LearnerStatus(played.terms.deadlines, lines.append, grace_period=played.terms.patience)
+    status = LearnerStatus(
+        played.terms.deadlines, OperatorMessages(say=lines.append), grace_period=played.terms.patience
+    )
     for _ in range(2):
         status.report_waits(played.learner, played.network.now)
     for later in 0, 14:  # the first line has only the counts

@@ -6,7 +6,7 @@ from support.rounds.recorded_round import THE_LEARNER
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import SHORT_ID, Away, Ended, Flipped, Outcome, Pooled, Reason
-from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus
+from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus, OperatorMessages
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner import silence
 from p2p_labeldp.protocol.learner.agreement import mail_pool
@@ -216,7 +216,9 @@ def test_the_learner_says_for_how_many_members_a_cluster_waits():
     played.visit(*range(2, 8), times=2)
     played.wait(60)
     lines = []
-    status = LearnerStatus(played.terms.deadlines, lines.append, grace_period=played.terms.patience)
+    status = LearnerStatus(
+        played.terms.deadlines, OperatorMessages(say=lines.append), grace_period=played.terms.patience
+    )
     status.report_waits(played.learner, played.network.now)
     ids = ", ".join(played.ids[peer].hex()[:SHORT_ID] for peer in (0, 1))
     assert lines[0].endswith(f"cluster 0 waits for 2 of 8 members: 2 without a port ({ids})")

@@ -16,9 +16,12 @@ from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner.agreement import pools
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import STATE_BYTES
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.peer.settings import PeerSettings
 from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, Rostered, SignedRoster
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
@@ -88,18 +91,17 @@ def start_committed_peer(network, opened, keys, commitment):
         peer="", round_id=opened.round_id, host="peer", port=1, sequence=0, over_by=1e9, label_id="", cluster=cluster
     )
     address = Address(keys.peer_id, "peer", 1)
-    peer = Peer.restore(
-        [joined, commitment],
-        opened=opened,
+    settings = PeerSettings(
         example=Example(features=(float(cluster),), label=0, label_id=""),
         label_space=opened.label_space,
         keys=keys,
-        randomness=RepeatableSecret(keys.peer_id),
-        address=address,
+        coins=RepeatableSecret(keys.peer_id),
+        host=address.host,
+        port=address.port,
         learner=LEARNER_ADDRESS,
         contacts=(),
     )
-    network.begin(peer, address)
+    network.begin(Peer(settings, opened, past=restart.read([joined, commitment])), address)
 
 
 def measure_load(peers, *, missing=0, scale=1.0):
@@ -119,7 +121,10 @@ def measure_load(peers, *, missing=0, scale=1.0):
             network.at(ROSTERS_AT + rng.random(), start_committed_peer, network, manifest.opened, keys, commitment)
 
     log = [Rostered(peer="learner", at=ROSTERS_AT, rosters=tuple(rosters))]
-    learner = Collector.restore(log, **manifest._asdict(), rng=rng, adversary="malicious")
+    context = LearnerRoundContext(
+        envelope=manifest.envelope, opened=manifest.opened, keys=manifest.keys, adversary="malicious"
+    )
+    learner = Collector(context, round_keys=manifest.round_keys, rng=rng, log=log)
     limiter = Limiter(Rate(per_second=scale * TOTAL_RATE.per_second, burst=scale * TOTAL_RATE.burst))
     receive = learner.receive
     requests = Counter()

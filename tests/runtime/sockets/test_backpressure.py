@@ -17,9 +17,9 @@ from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Done
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine
-from p2p_labeldp.runtime.retries import Retries
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy
 from p2p_labeldp.runtime.sockets import host as hosts
-from p2p_labeldp.runtime.sockets.http import HttpClient, congestion, connection_limit
+from p2p_labeldp.runtime.sockets.http import ClientLimits, HttpClient, congestion, connection_limit
 
 LONGEST_SECONDS = 400.0
 
@@ -36,7 +36,7 @@ class Caller(StateMachine):
         self.answered_at = {}
 
     def start(self, now):
-        retries = Retries(self, "calls", beat=1.0, at_once=8, max_backoff=4.0)
+        retries = Retries(self, "calls", RetryPolicy(beat=1.0, at_once=8, max_backoff=4.0))
         for member in self._members:
             retries.add(partial(self._make_attempt, member), now)
 
@@ -80,7 +80,7 @@ def members_at(*host_names, each):
 
 
 def new_client(connections=4):
-    return HttpClient(max_connections=connections, spare_connections=7 * connections)
+    return HttpClient(ClientLimits(max_connections=connections, spare_connections=7 * connections))
 
 
 def key_of(number):
@@ -183,7 +183,7 @@ async def test_only_congestion_control_keeps_many_processes_from_flooding_one_co
 async def test_a_request_for_the_manifest_is_not_repeated_while_it_waits(servers):
     servers.work_seconds = 2.0
     (learner,) = members_at("learner", each=1)
-    client = HttpClient(to_one=1)
+    client = HttpClient(ClientLimits(to_one=1))
     silences = []
     ask = partial(manifest_request.retry_until_reply, end=LONGEST_SECONDS, silent=lambda: silences.append("silent"))
     await asyncio.gather(*(ask(client, key_of(number), learner, b"") for number in range(40)))

@@ -13,7 +13,7 @@ from support.network.raw_http import until
 from p2p_labeldp.errors import TransportError
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
-from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, ClientLimits, HttpClient, HttpServer, ServerLimits
 
 FORGED = f"POST {ROUTE} HTTP/1.1\r\nhost: a\r\ncontent-type: {CONTENT_TYPE}\r\ncontent-length: 0\r\n\r\n".encode()
 LOOPS = {"asyncio": None, "uvloop": event_loop.busy}
@@ -35,7 +35,7 @@ def both(tmp_path):
 @contextlib.asynccontextmanager
 async def listening(both, **options):
     """A server and its port."""
-    server = HttpServer(SERVER.signing_key, lambda _sender, body: body, max_connections=ROOM, **options)
+    server = HttpServer(SERVER.signing_key, lambda _sender, body: body, ServerLimits(max_connections=ROOM, **options))
     port = await server.start(HOST, 0, tls=both.server)
     try:
         yield server, port
@@ -45,7 +45,7 @@ async def listening(both, **options):
 
 async def serves(both, port, *, times=1, timeout=60.0):
     """Whether honest requests get a response."""
-    async with HttpClient(tls=both.client, max_connections=2) as client:
+    async with HttpClient(ClientLimits(max_connections=2), tls=both.client) as client:
         asked = [
             client.post(CLIENT.signing_key, Address(SERVER.peer_id, HOST, port), bytes([i]), timeout=timeout)
             for i in range(times)

@@ -4,11 +4,12 @@ import asyncio
 import contextlib
 import itertools
 import re
+import time
 from typing import NamedTuple
 
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_response
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate, ServerLimits
 
 ADA, BEN, EVE = (SigningKey(bytes([i]) * 32) for i in (1, 2, 3))
 NOW = 1_700_000_000
@@ -32,9 +33,13 @@ def clock():
 
 
 @contextlib.asynccontextmanager
-async def listening(handler=lambda sender, body: body[::-1], *, port=0, tls=None, **options):
-    """Ben's server and its address."""
-    server = HttpServer(BEN, handler, **{"wall_clock": clock, **options})
+async def listening(
+    handler=lambda sender, body: body[::-1], *, port=0, tls=None, wall_clock=clock, monotonic=None, **limits
+):
+    """Ben's server and its address. ``limits`` are those of ``ServerLimits``."""
+    server = HttpServer(
+        BEN, handler, ServerLimits(**limits), wall_clock=wall_clock, monotonic=monotonic or time.monotonic
+    )
     port = await server.start("127.0.0.1", port, tls=tls)
     try:
         yield server, Place(BEN.peer_id, "127.0.0.1", port)
@@ -75,8 +80,8 @@ async def until(condition):
         await asyncio.sleep(0)
 
 
-def client(**options):
-    return HttpClient(wall_clock=clock, **options)
+def client(*limits, **options):
+    return HttpClient(*limits, wall_clock=clock, **options)
 
 
 def request(place, body=b"question", *, key=ADA, to=BEN, now=NOW, nonce=None, line=None, drop=(), extra=(), **changes):

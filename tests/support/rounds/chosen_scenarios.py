@@ -13,8 +13,8 @@ class Findings(NamedTuple):
 
 
 def search_seeds(seeds: Iterable[int], preset: str, **options: Any) -> Findings:
-    """Runs the scenario of each seed. ``options`` are those of ``search.search``."""
-    summaries = [search.search(seed, preset, 1, **options) for seed in seeds]
+    """Runs the scenario of each seed. ``options`` are fields of ``search.ScenarioKind``."""
+    summaries = [search.search(seed, search.ScenarioKind(preset=preset, **options), 1) for seed in seeds]
     failures = [failure for summary in summaries for failure in summary.failures]
     outcomes = {outcome for summary in summaries for outcome in summary.outcomes}
     return Findings(failures, sum(summary.reports for summary in summaries), outcomes)

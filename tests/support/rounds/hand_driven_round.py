@@ -13,6 +13,7 @@ This module leads a peer or the learner up to the roster, and returns it inside 
 continues from there.
 """
 
+import dataclasses
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from typing import Any
@@ -25,13 +26,14 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ProtocolError
-from p2p_labeldp.events import Adversary, Flipped
+from p2p_labeldp.events import Adversary, Event, Flipped
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     MAX_RECORD_BYTES,
@@ -44,9 +46,11 @@ from p2p_labeldp.protocol.messages import (
     Offer,
     RosterReply,
 )
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.phase import PeerState
+from p2p_labeldp.protocol.peer.settings import PeerSettings
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.address import Address
 from support.rounds.driver import Driver
@@ -191,29 +195,36 @@ def example(number: int = 1, label: int = 0) -> Example:
     return Example(features=FEATURES, label=label, label_id=str(number))
 
 
-def peer_arguments(
-    number: int = 1, *, opened: OpenedManifest = OPENED, label: int = 0, seed: int = 1, **changes: Any
-) -> dict[str, Any]:
-    """Returns the arguments of a peer's constructor. The functions below pass their ``changes`` to this one."""
-    arguments = {
-        "opened": opened,
-        "example": example(number, label),
-        "label_space": LabelSpace(classes=CLASSES),
-        "keys": keys(number),
-        "randomness": randomness.replay(seed, number),
-        "address": address(number),
-        "learner": LEARNER_ADDRESS,
-        "contacts": (),
-        "ordinal": number,
-        "study": True,
-        "state_id": state_id(number),
-    }
-    return arguments | changes
+def peer(
+    number: int = 1,
+    *,
+    kind: type[Peer] = Peer,
+    opened: OpenedManifest = OPENED,
+    label: int = 0,
+    seed: int = 1,
+    log: Iterable[Event] = (),
+    **changes: Any,
+) -> Peer:
+    """Returns the state machine of a peer that has not started. The functions below pass their ``changes`` on to here.
 
-
-def peer(number: int = 1, **changes: Any) -> Peer:
-    """Returns the state machine of a peer that has not started."""
-    return Peer(**peer_arguments(number, **changes))
+    These replace its ``address``, arguments of ``Peer``, or fields of its settings.
+    """
+    place = changes.pop("address", address(number))
+    arguments = {"state_id": state_id(number), "past": restart.read(log)}
+    arguments |= {name: changes.pop(name) for name in ("ledger", "state_id", "fan_out") if name in changes}
+    settings = PeerSettings(
+        keys=keys(number),
+        coins=randomness.replay(seed, number),
+        example=example(number, label),
+        label_space=LabelSpace(classes=CLASSES),
+        host=place.host,
+        port=place.port,
+        learner=LEARNER_ADDRESS,
+        contacts=(),
+        ordinal=number,
+        is_local=True,
+    )
+    return kind(dataclasses.replace(settings, **changes), opened, **arguments)
 
 
 def started_peer(number: int = 1, **changes: Any) -> Driver:
@@ -290,8 +301,7 @@ def peer_with_early_roster(now: float, *, adversary: Adversary = "malicious") ->
 def restarted_peer(driver: Driver, now: float, *, number: int = 1, **changes: Any) -> Driver:
     """Returns the peer of ``driver`` after a crash, which has left it only its stored events."""
     ledger = Ledger(driver.persisted(Flipped))
-    arguments = peer_arguments(number, ledger=ledger, **changes)
-    restarted = Driver(Peer.restore(driver.persisted(object), **arguments))
+    restarted = Driver(peer(number, log=driver.persisted(object), ledger=ledger, **changes))
     restarted.start(now)
     return restarted
 
@@ -303,14 +313,8 @@ def collector(
     *, opened: OpenedManifest = OPENED, envelope: bytes = b"manifest", adversary: Adversary | None = "malicious"
 ) -> Collector:
     """Returns the state machine of a learner that has not started. Only a masked sum has no ``adversary``."""
-    return Collector(
-        envelope=envelope,
-        opened=opened,
-        keys=LEARNER,
-        round_keys=ROUND,
-        rng=randomness.replay(0, 0).gossip(),
-        adversary=adversary,
-    )
+    context = LearnerRoundContext(envelope=envelope, opened=opened, keys=LEARNER, adversary=adversary)
+    return Collector(context, round_keys=ROUND, rng=randomness.replay(0, 0).gossip())
 
 
 def started_learner(**changes: Any) -> Driver:

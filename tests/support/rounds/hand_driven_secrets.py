@@ -38,7 +38,7 @@ RELAYED_ROUND = open_round(**_PARAMETERS, mail=120, nonce=nonce_for(3600, bytes(
 def secret_arguments(selected: int, *, relayed: bool = False) -> dict[str, Any]:
     """Returns the arguments that make the peer select this member, and keep its label unflipped."""
     choices = FixedChoices(1, MEMBERS.index(selected), size=len(MEMBERS))
-    arguments = {"opened": DIRECT_ROUND, "study": False, "randomness": choices}
+    arguments = {"opened": DIRECT_ROUND, "is_local": False, "coins": choices}
     if relayed:
         arguments |= {"opened": RELAYED_ROUND, "address": Address(keys(1).peer_id, *NOWHERE)}
     return arguments

@@ -20,7 +20,7 @@ from p2p_labeldp.events import Event
 from p2p_labeldp.optional.updates.mechanisms.norms import Vector
 from p2p_labeldp.optional.updates.protocol import manifest as federation
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
-from p2p_labeldp.optional.updates.protocol.contributor import Compute, Contributor, PeerRandomness
+from p2p_labeldp.optional.updates.protocol.contributor import Compute, Contributor, ContributorSettings, PeerRandomness
 from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest, OpenedFederation
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.messages import Contribute
@@ -106,23 +106,28 @@ def new_contributor(
     manifest: FederationManifest = MANIFEST,
     *,
     compute: Compute = gradient,
+    dummy: Compute = np.zeros_like,
     ledger: UpdateLedger | None = None,
     choices: PeerRandomness | None = None,
     budget: float | None = None,
     **options: Any,
 ) -> Contributor:
     """Returns a peer that has not started. Without a ``ledger``, it gets an empty one with this ``budget``."""
-    return Contributor(
-        opened=verified_manifest(manifest),
-        compute=compute,
+    settings = ContributorSettings(
         keys=keys(ordinal),
         randomness=choices or randomness.replay(SEED, ordinal),
         learner=LEARNER_ADDRESS,
         name=ordinal,
         ordinal=ordinal,
-        study=manifest.study,
-        ledger=UpdateLedger(budget=budget) if ledger is None else ledger,
+        is_local=manifest.study,
         **options,
+    )
+    return Contributor(
+        settings,
+        verified_manifest(manifest),
+        compute=compute,
+        dummy=dummy,
+        ledger=UpdateLedger(budget=budget) if ledger is None else ledger,
     )
 
 

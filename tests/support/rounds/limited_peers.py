@@ -9,7 +9,7 @@ from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.summing.peer import SummingPeer
-from support.rounds import hand_driven_updates
+from support.rounds import hand_driven_round, hand_driven_updates
 from support.rounds.driver import Driver
 from support.rounds.hand_driven_round import (
     CLASSES,
@@ -17,7 +17,6 @@ from support.rounds.hand_driven_round import (
     ROSTER_TIME,
     keys,
     open_round,
-    peer_arguments,
     peer_records,
     roster,
 )
@@ -53,7 +52,7 @@ def in_private_updates(limits):
 def _offered(machine, opened, envelope, limits, label):
     policy, budget = _policy_and_budget(limits)
     own = {"policy": policy, "ledger": Ledger(budget=budget), "label": label}
-    driver = Driver(machine(**peer_arguments(opened=opened, study=False, ordinal=0, **own)))
+    driver = Driver(hand_driven_round.peer(kind=machine, opened=opened, is_local=False, ordinal=0, **own))
     driver.start()
     if not driver.machine.over:
         driver.push_records(*peer_records(MEMBERS[1:], opened=opened, ordinal=0))

@@ -12,6 +12,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Adversary, Event, Outcome, Reason
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.parties import collector_for
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.address import Address
@@ -49,17 +50,11 @@ class SignedManifest(NamedTuple):
     def new_learner(
         self, adversary: Adversary | None, log: Iterable[Event] = (), *, seed: int = 0, **options: Any
     ) -> Collector:
-        """Returns the learner of this round, restored from ``log``. ``options`` go to ``Collector``."""
-        return collector_for(self.opened).restore(
-            log,
-            envelope=self.envelope,
-            opened=self.opened,
-            keys=self.keys,
-            round_keys=self.round_keys,
-            rng=random.Random(seed),
-            adversary=adversary,
-            **options,
+        """Returns the learner of this round, restored from ``log``. ``options`` go to its context."""
+        context = LearnerRoundContext(
+            envelope=self.envelope, opened=self.opened, keys=self.keys, adversary=adversary, **options
         )
+        return collector_for(self.opened)(context, round_keys=self.round_keys, rng=random.Random(seed), log=log)
 
 
 def sign_manifest(

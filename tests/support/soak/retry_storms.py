@@ -19,6 +19,7 @@ from functools import partial
 from p2p_labeldp import config, experiment
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import local_peer_setup
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.parties import collector_for
 from p2p_labeldp.runtime import retries
 from p2p_labeldp.runtime.effects import Send
@@ -48,14 +49,10 @@ class Storm:
         self._rng, self._heap, self._count = random.Random(study.seed), [], itertools.count()
         self._cast = cast = virtual.cast(study)
         self._learner = cast.learner.peer_id
-        self.collector = collector_for(cast.opened)(
-            envelope=cast.envelope,
-            opened=cast.opened,
-            keys=cast.learner_keys,
-            round_keys=cast.round_keys,
-            rng=self._rng,
-            adversary=adversary,
+        context = LearnerRoundContext(
+            envelope=cast.envelope, opened=cast.opened, keys=cast.learner_keys, adversary=adversary
         )
+        self.collector = collector_for(cast.opened)(context, round_keys=cast.round_keys, rng=self._rng)
         self.parties, self._timers = {self._learner: self.collector}, {}
         self._call(self._learner, self.collector.start)
         for spec, ring in zip(cast.specs, cast.rings, strict=True):

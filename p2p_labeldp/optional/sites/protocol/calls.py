@@ -27,7 +27,7 @@ from p2p_labeldp.protocol.peer.sealed_labels import seal_label
 from p2p_labeldp.protocol.stored_events import GotSealedLabels
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries, Try, is_final
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try, is_final
 
 ALARM = "calls"
 NOBODY = 255  # a site has fewer rows
@@ -75,7 +75,9 @@ class SiteCalls:
         self._sealed_labels = {self._own_place: self._seal(self._own_place, self._rows_wanted_from(self._own_place))}
 
         self._channels: dict[int, PrivateChannel] = {}
-        self._retries = Retries(machine, ALARM, beat=BEAT_SECONDS, at_once=AT_ONCE, max_backoff=SLOWEST_SECONDS)
+        self._retries = Retries(
+            machine, ALARM, RetryPolicy(beat=BEAT_SECONDS, at_once=AT_ONCE, max_backoff=SLOWEST_SECONDS)
+        )
         self._hurry: dict[int, Callable[[float], None]] = {}
 
     @property

@@ -17,10 +17,12 @@ not even have fetched the round's announcement. So its own absence costs the sit
 these times.
 """
 
+import random
 from collections import defaultdict
-from collections.abc import Mapping
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
+from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Event, Settled
 from p2p_labeldp.optional.sites.protocol.rosters import SiteRosters
@@ -28,6 +30,7 @@ from p2p_labeldp.optional.sites.protocol.votes import Votes
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.agreement.pools import TICK_SECONDS
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -48,15 +51,26 @@ PRESENT_SECONDS = 20.0  # after its last poll, a site still counts as present; s
 
 
 class SiteCollector(Collector):
-    """The learner in one round among sites. ``Collector`` explains the other arguments.
+    """The learner in one round among sites. ``Collector`` and its context explain the other arguments.
 
     Args:
         sites: The round's sites and rosters.
         last_attempt: Whether the study ends if this round is aborted.
     """
 
-    def __init__(self, *, sites: SiteRosters, last_attempt: bool, **arguments: Any) -> None:
-        super().__init__(opened=sites.opened, adversary="malicious", **arguments)
+    def __init__(
+        self,
+        *,
+        sites: SiteRosters,
+        last_attempt: bool,
+        envelope: bytes,
+        keys: KeyRing,
+        round_keys: KeyRing,
+        rng: random.Random,
+        log: Iterable[Event],
+    ) -> None:
+        context = LearnerRoundContext(envelope=envelope, opened=sites.opened, keys=keys, adversary="malicious")
+        super().__init__(context, round_keys=round_keys, rng=rng, log=log)
         self.sites = sites
         self.votes = Votes(sites, self._keys)
         self.pool: int | None = None

@@ -40,11 +40,11 @@ from p2p_labeldp.protocol.messages import (
     SiteReceipts,
     SiteReports,
 )
-from p2p_labeldp.protocol.peer.rules.polls import Polls
+from p2p_labeldp.protocol.peer.rules.polls import Polls, PollSchedule
 from p2p_labeldp.protocol.stored_events import EnteredRound, GotReceipts, GotSealedLabels, LeftRound, SentReports, Voted
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine, after
-from p2p_labeldp.runtime.retries import Retries, is_final
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, is_final
 
 
 class Stage(Enum):
@@ -112,7 +112,7 @@ class SiteMachine(StateMachine):
         self._polls = Polls(
             self,
             self.learner,
-            self.opened.manifest.deadlines,
+            PollSchedule(deadlines=self.opened.manifest.deadlines),
             reply_seconds=lambda: self.learner_seconds,
             request=self._poll,
             on_reply=self._on_pool_reply,
@@ -195,7 +195,9 @@ class SiteMachine(StateMachine):
                 self._polls.stop()
                 self._sealed = event.sealed
                 sent = self.learner, SiteReports(self.rosters.digest, event.sealed), self._on_receipts
-                Retries(self, "reports", beat=BEAT_SECONDS, max_backoff=SLOWEST_SECONDS).add(lambda: sent, now)
+                Retries(self, "reports", RetryPolicy(beat=BEAT_SECONDS, max_backoff=SLOWEST_SECONDS)).add(
+                    lambda: sent, now
+                )
             case GotReceipts():
                 self._end(Reason.NOT_IN_POOL, now, receipts=event.receipts)
 

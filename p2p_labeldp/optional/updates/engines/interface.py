@@ -25,7 +25,7 @@ from p2p_labeldp.optional.updates.models import regression
 from p2p_labeldp.optional.updates.models.local_update import LocalUpdate
 from p2p_labeldp.optional.updates.models.regression import Model
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
-from p2p_labeldp.optional.updates.protocol.contributor import Compute, Contributor
+from p2p_labeldp.optional.updates.protocol.contributor import Compute, Contributor, ContributorSettings
 from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest, OpenedFederation
 from p2p_labeldp.optional.updates.protocol.policy import UpdatePolicy
 from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
@@ -202,19 +202,18 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
         policy = UpdatePolicy(epsilon=self.epsilon).pinned(
             classes=self.classes, features=len(self.features), learner=self.learner.peer_id
         )
-        return Contributor(
-            opened=opened,
-            compute=compute,
-            dummy=dummy,
+        settings = ContributorSettings(
             keys=keys,
             randomness=self.coins(),
             learner=self.learner,
             name=self.ordinal,
             data_id=str(self.ordinal),
             ordinal=self.ordinal,
-            study=True,
+            is_local=True,
             policy=policy,
-            ledger=UpdateLedger(earlier, budget=self.budget),
+        )
+        return Contributor(
+            settings, opened, compute=compute, dummy=dummy, ledger=UpdateLedger(earlier, budget=self.budget)
         )
 
 

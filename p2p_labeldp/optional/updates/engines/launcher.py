@@ -13,6 +13,7 @@ from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.optional.updates.engines.interface import Trained, TrainedModel, UpdateStudy, specs_of
 from p2p_labeldp.optional.updates.engines.learner import HandedOver, Order
 from p2p_labeldp.runtime.processes import loopback_addresses
+from p2p_labeldp.runtime.processes.round_processes import PeerBatches
 from p2p_labeldp.runtime.processes.supervisor import OnEvent, conduct, handed_over
 
 
@@ -29,10 +30,8 @@ def play(study: UpdateStudy, *, on_event: OnEvent = lambda _event: None) -> Trai
         learner="optional.updates.engines.learner",
         zygote="optional.updates.engines.zygote",
         block=loopback_addresses.claim(1),
-        peers=len(local),
+        peers=PeerBatches(count=len(local), packed=packed, specs=lambda where: specs_of(local, learner=where)),
         order=lambda _waited: (order, None),  # the learner decides how long rounds take
-        specs=lambda where: specs_of(local, learner=where),
-        packed=packed,
         on_event=on_event,
         simulated_period=min(local.terms.poll_seconds, local.terms.round_seconds) if local.simulated_clock else None,
     )

@@ -66,7 +66,7 @@ async def _as_ordered(
             if given.state is not None:
                 store = files.enter_context(closing(Store(Path(given.state), peer_id=setup.keys.peer_id.hex())))
             choices = randomness.secure() if given.seed is None else Replay(given.seed, 0)
-            return await served(given.terms, keys=setup.keys, choices=choices, host=host, stopped=stopped, store=store)
+            return await served(given.terms, replace(setup, store=store), choices=choices, host=host, stopped=stopped)
 
 
 def main() -> int:

@@ -31,6 +31,7 @@ contribution is saved before it is sent. The ledger refuses a second model for o
 """
 
 from collections.abc import Callable
+from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import partial
 from typing import Protocol
@@ -106,57 +107,61 @@ TRANSITIONS = {
 }
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ContributorSettings:
+    """What a peer brings to any run of private updates, apart from its data.
+
+    Args:
+        name: Name of the peer in events.
+        data_id: Names the peer's data in the ledger. It must not be derived from the data.
+        ordinal: Number of the peer in a seeded run, 0 in a deployment.
+        is_local: Whether the peer takes part in local runs only.
+        policy: Its privacy limits.
+        enrolment: The peer's permission to join, if the run admits only enrolled peers.
+    """
+
+    keys: KeyRing
+    randomness: PeerRandomness
+    learner: Address
+    name: Name
+    data_id: str = "data"
+    ordinal: int = 0
+    is_local: bool = False
+    policy: UpdatePolicy = field(default_factory=UpdatePolicy)
+    enrolment: bytes = b""
+
+
 class Contributor(StateMachine):
     """State machine of a peer in a run of private updates.
 
     Args:
         compute: Computes the update of the peer's own data. It is called only for a report.
         dummy: Does the same work on a row that belongs to nobody. Default: an update of zeros.
-        enrolment: The peer's permission to join, if the run admits only enrolled peers.
-        name: Name of the peer in events.
-        data_id: Names the peer's data in the ledger. It must not be derived from the data.
-        ordinal: Number of the peer in a seeded run, 0 in a deployment.
-        study: Whether the peer takes part in local runs only.
         ledger: Earlier releases of the peer's data.
     """
 
     def __init__(
         self,
-        *,
+        settings: ContributorSettings,
         opened: OpenedFederation,
+        *,
         compute: Compute,
-        keys: KeyRing,
-        randomness: PeerRandomness,
-        learner: Address,
-        name: Name,
-        data_id: str = "data",
-        ordinal: int = 0,
-        study: bool = False,
-        policy: UpdatePolicy | None = None,
-        ledger: UpdateLedger | None = None,
         dummy: Compute = np.zeros_like,
-        enrolment: bytes = b"",
+        ledger: UpdateLedger | None = None,
     ) -> None:
         super().__init__()
         self.state = ContributorState.WAITING
-        self.name = name
+        self.name = settings.name
         self.opened = opened
         self.ledger = ledger or UpdateLedger()
         self.outcome: Ended | None = None
         self.model: Vector | None = None  # the trained model
+        self._settings = settings
         self._compute = compute
         self._dummy = dummy
-        self._enrolment = enrolment
-        self._keys = keys
-        self._randomness = randomness
-        self._rng = randomness.gossip()
-        self._learner = learner
-        self._data_id = data_id
-        self._ordinal = ordinal
-        self._in_local_run = study
-        self._policy = policy or UpdatePolicy()
+        self._rng = settings.randomness.gossip()
         self._failing_since: float | None = None  # the first failed request since the learner's last valid reply
-        patience = PATIENCE_ROUNDS * opened.manifest.round_seconds if study else opened.manifest.patience
+        patience = PATIENCE_ROUNDS * opened.manifest.round_seconds if settings.is_local else opened.manifest.patience
         self._patience = max(patience, LEAST_PATIENCE_SECONDS)
         self._started = False
         self._handlers = {"poll": self._on_poll}
@@ -177,19 +182,19 @@ class Contributor(StateMachine):
         if self._started:
             raise LocalProtocolError("start() was called twice; create another Contributor for another run")
         self._started = True
-        objection = self._policy.against(self.opened, study=self._in_local_run)
+        objection = self._settings.policy.against(self.opened, study=self._settings.is_local)
         exclusion = admission.why_not(
-            self._enrolment,
-            peer_id=self._keys.peer_id,
+            self._settings.enrolment,
+            peer_id=self._settings.keys.peer_id,
             enrolment_key=self.opened.manifest.enrolment_key,
-            keys=self._keys,
+            keys=self._settings.keys,
         )
         refusal = objection or exclusion
 
         earlier = self.ledger.entries(self.opened.run_id)
         if earlier and refusal:
             raise restart.conflict_error(refusal)
-        if earlier and earlier[-1].data_id != self._data_id:  # a new name would begin with a new budget
+        if earlier and earlier[-1].data_id != self._settings.data_id:  # a new name would begin with a new budget
             raise restart.conflict_error(f"the example was called {earlier[-1].data_id[:64]!r}", field="--label-id")
         if refusal:
             self.reject(refusal, now)
@@ -219,7 +224,7 @@ class Contributor(StateMachine):
     def _poll_later(self, now: float) -> None:
         spread = self._rng.random()
         pause = self.opened.manifest.poll_seconds * (0.5 + spread)
-        if self._failing_since is not None and not self._in_local_run:
+        if self._failing_since is not None and not self._settings.is_local:
             shortest, longest = WAITING_PAUSE_SECONDS
             grown = min((now - self._failing_since) / shortest, 1.0)  # so each pause about doubles the time waited
             pause = max(pause, grown * (shortest + spread * (longest - shortest)))
@@ -235,8 +240,8 @@ class Contributor(StateMachine):
             self._poll_later(now)
 
     def _on_poll(self, now: float) -> None:
-        poll = GetRound(self.opened.run_id, self._enrolment)
-        self.send(self._learner, poll, self._on_opening, now, now + SEND_SECONDS)
+        poll = GetRound(self.opened.run_id, self._settings.enrolment)
+        self.send(self._settings.learner, poll, self._on_opening, now, now + SEND_SECONDS)
 
     def _on_opening(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         """Handles the learner's answer about the open round."""
@@ -253,7 +258,7 @@ class Contributor(StateMachine):
             self._poll_later(now)
             return
         try:
-            current = open_round(reply.opening, of=self.opened, keys=self._keys)
+            current = open_round(reply.opening, of=self.opened, keys=self._settings.keys)
         except ProtocolError as exc:
             self.reject(cause(exc), now)
             self._poll_failed(now)
@@ -275,13 +280,13 @@ class Contributor(StateMachine):
             return
         self._transition("opening")
         send = partial(self._send_contribution, Contribute(current.round_id, sealed))
-        if self._in_local_run:  # whoever starts a local run has all rows anyway
+        if self._settings.is_local:  # whoever starts a local run has all rows anyway
             send(now)
         else:
             self.set_alarm("contribute", now + answer_delay(self.opened.manifest), send)
 
     def _send_contribution(self, contribution: Contribute, now: float) -> None:
-        self.send(self._learner, contribution, self._on_reply, now, now + SEND_SECONDS)
+        self.send(self._settings.learner, contribution, self._on_reply, now, now + SEND_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self.over:
@@ -301,7 +306,7 @@ class Contributor(StateMachine):
             self.reject(f"a second model for round {current.number}, or a round that was over", now)
             return None
         epsilon = self.opened.mechanism.epsilon
-        choices = secure() if isinstance(self._randomness, Secret) else self._randomness
+        choices = secure() if isinstance(self._settings.randomness, Secret) else self._settings.randomness
         word = choices.sampling_word(round_id=current.round_id, number=current.number)
         affordable = self._can_afford(epsilon)
         takes_part = self.opened.manifest.takes_part(word) and affordable
@@ -312,15 +317,15 @@ class Contributor(StateMachine):
             round=current.number,
             run_id=run_id,
             round_id=current.round_id,
-            data_id=self._data_id,
+            data_id=self._settings.data_id,
             epsilon=epsilon if takes_part else 0.0,
             box=seal_contribution(
                 privatised if takes_part else None,
-                ordinal=self._ordinal,
+                ordinal=self._settings.ordinal,
                 dimension=self.opened.manifest.dimension,
                 run_key=self.opened.manifest.run_key,
                 round_id=current.round_id,
-                keys=self._keys,
+                keys=self._settings.keys,
             ),
         )
         self.ledger.enter(entry)
@@ -330,7 +335,7 @@ class Contributor(StateMachine):
     def _can_afford(self, epsilon: float) -> bool:
         """Whether one more report stays within the peer's own budget, and within the one that the run announces."""
         of_run = UpdateLedger(self.ledger.entries(self.opened.run_id), budget=self.opened.manifest.budget)
-        return self.ledger.affords(self._data_id, epsilon) and of_run.affords(self._data_id, epsilon)
+        return self.ledger.affords(self._settings.data_id, epsilon) and of_run.affords(self._settings.data_id, epsilon)
 
     def _compute_private_update(self, compute: Compute, current: OpenedRound, choices: RoundRandomness) -> Vector:
         try:

@@ -26,7 +26,7 @@ from p2p_labeldp.protocol.messages import TOPIC, AnyMessage, Push
 from p2p_labeldp.runtime.address import has_port
 from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries, Try
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try
 
 TRUSTING_PERIODS = 5
 TRIES = 8  # a limit, because a record can name the address of a host that is not in the round
@@ -47,7 +47,9 @@ class RecordConfirmations:
         self._machine = machine
         self._period = period
         self._on_progress = on_progress
-        self._retries = Retries(machine, _RETRY_ALARM, beat=period / 2, patience=2 * period, at_once=MAX_PENDING)
+        self._retries = Retries(
+            machine, _RETRY_ALARM, RetryPolicy(beat=period / 2, patience=2 * period, at_once=MAX_PENDING)
+        )
         self._waiting: deque[tuple[float, PeerEntry]] = deque()  # records and when they were stored, in that order
         self._maybe_hidden: set[bytes] = set()
         self._wait_periods = TRUSTING_PERIODS

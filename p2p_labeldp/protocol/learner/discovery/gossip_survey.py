@@ -37,7 +37,7 @@ from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import ROUND_START_BYTES, TOPIC, AnyMessage, Digest, Offer
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries, Try, is_final
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try, is_final
 
 MAX_PERIODS = 30  # that the learner waits for gossip after the quorum; then it hands out the missing records
 PROGRESS_PERIODS = 10  # that it waits at least after the latest progress
@@ -99,7 +99,9 @@ class GossipSurvey:
         # The queries
         self._clusters: dict[int, _ClusterSurvey] = {}
         timeout = max(_MIN_TIMEOUT_SECONDS, 2 * self._period)
-        self._retries = Retries(machine, _RETRY_ALARM, beat=self._period / 2, patience=timeout, at_once=_MAX_PENDING)
+        self._retries = Retries(
+            machine, _RETRY_ALARM, RetryPolicy(beat=self._period / 2, patience=timeout, at_once=_MAX_PENDING)
+        )
         self._silent: list[tuple[_ClusterSurvey, PeerEntry]] = []  # members to give up at the next tick
         self._trusts_samples = not opened.manifest.grace_period
         self._tick_at = 0.0

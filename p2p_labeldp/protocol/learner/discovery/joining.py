@@ -25,16 +25,13 @@ import math
 import random
 from collections.abc import Callable
 
-from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.events import Adversary
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
 from p2p_labeldp.protocol.learner.discovery.confirmations import RecordConfirmations
 from p2p_labeldp.protocol.learner.discovery.gossip_survey import GossipSurvey
 from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
 from p2p_labeldp.protocol.learner.discovery.postponement import DelayCause, Postponement, RosterDelay
-from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import Digest, GetManifest, ManifestReply, Message, Push
 from p2p_labeldp.protocol.stored_events import Heard, Recorded, Visited
 from p2p_labeldp.runtime import waiting
@@ -56,20 +53,16 @@ class LearnerJoining:
     def __init__(
         self,
         out: Outbox,
+        context: LearnerRoundContext,
         *,
-        envelope: bytes,
-        opened: OpenedManifest,
-        keys: KeyRing,
         rng: random.Random,
-        adversary: Adversary | None,
-        fan_out: int,
-        ends_joining: bool,
         is_gathering: Callable[[], bool],
         on_newcomer: Callable[[GetManifest, bytes, float], None],
         on_deadline: Callable[[float], None],
     ) -> None:
+        opened = context.opened
         self._out = out
-        self._envelope = envelope
+        self._envelope = context.envelope
         self._opened = opened
         self.is_gathering = is_gathering
         self._on_newcomer = on_newcomer
@@ -77,7 +70,7 @@ class LearnerJoining:
         manifest = opened.manifest
         self._deadlines = manifest.deadlines
         self._period = manifest.gossip_period
-        self.fan_out = fan_out
+        self.fan_out = context.fan_out
         self._join_due = self._deadlines.join
         self._last_signing = manifest.last_roster_at - manifest.mail  # so that every member still connects in time
         self._is_overdue = False  # whether the join deadline has passed while the rosters are put off
@@ -94,17 +87,13 @@ class LearnerJoining:
         )
         self._confirmations = RecordConfirmations(out, period=self._period, on_progress=self.survey.note_progress)
         self.discovery = PeerDiscovery(
-            machine=out,
+            out,
+            context,
             census=self.records,
-            opened=opened,
-            keys=keys,
             rng=rng,
             all_there=self.end_early,
-            rule=None if adversary is None else Rule(adversary),
-            ends_joining=ends_joining,
-            awaits_gossip=bool(fan_out),
             late=lambda now: len(self.attendance.update_late(now)),
-            stored=self._confirmations.add if fan_out else lambda _entries, _now: None,
+            stored=self._confirmations.add if context.fan_out else lambda _entries, _now: None,
         )
         self._postponement = Postponement(self.attendance, self.records, manifest, has_quorum=self.discovery.has_quorum)
 

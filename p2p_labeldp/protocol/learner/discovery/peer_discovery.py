@@ -17,18 +17,17 @@ from contextlib import suppress
 from msgspec import structs
 
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.discovery.call_backs import CallBacks
 from p2p_labeldp.protocol.learner.discovery.first_contacts import CAPACITY, FirstContacts
 from p2p_labeldp.protocol.learner.discovery.lull import Lull
 from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
-from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import (
     ROUND_START_BYTES,
     TOPIC,
@@ -63,40 +62,35 @@ def records_to_attach(members: list[PeerEntry]) -> tuple[bytes, ...]:
 class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
-    It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``rule`` is the one
-    for which it plans rosters ahead. With ``ends_joining``, the missing peers of a quorum count as gone when nobody has
-    joined for a long time. ``awaits_gossip`` says that the members will have each other's records before their roster.
-    ``late`` gets ``now``, and returns how many peers do not count for the quorum because they are overdue. ``stored``
-    is called with new records and ``now`` when they are stored, until joining is over.
+    It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``late`` gets ``now``,
+    and returns how many peers do not count for the quorum because they are overdue. ``stored`` is called with new
+    records and ``now`` when they are stored, until joining is over.
     """
 
     def __init__(
         self,
-        *,
         machine: Outbox,
+        context: LearnerRoundContext,
+        *,
         census: PeerRecords,
-        opened: OpenedManifest,
-        keys: KeyRing,
         rng: random.Random,
-        all_there: Callable[[float], None] = lambda _now: None,
-        rule: Rule | None = None,
-        ends_joining: bool = False,
-        awaits_gossip: bool = False,
-        late: Callable[[float], int] = lambda _now: 0,
-        stored: Callable[[list[PeerEntry], float], None] = lambda _entries, _now: None,
+        all_there: Callable[[float], None],
+        late: Callable[[float], int],
+        stored: Callable[[list[PeerEntry], float], None],
     ) -> None:
+        opened = context.opened
         self._machine = machine
         self._records = census
         self._opened = opened
         self._manifest = opened.manifest
-        self._keys = keys
+        self._keys = context.keys
         self._rng = rng
         self._on_all_there = all_there
         self._count_late = late
         self._on_stored = stored
-        self._rule = rule
-        self._ends_joining = ends_joining
-        self._awaits_gossip = awaits_gossip
+        self._rule = None if context.adversary is None else Rule(context.adversary)  # to plan rosters ahead
+        self._ends_joining = context.ends_joining
+        self._awaits_gossip = bool(context.fan_out)  # the members then have each other's records before their roster
         self._is_over = False
 
         # Peers that have requested the manifest

@@ -15,7 +15,7 @@ from p2p_labeldp.protocol.messages import AnyMessage, Done, Message, Refusal, Ro
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries, Try, is_final
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try, is_final
 
 # The retry interval, in gossip periods. A roster must list every member that a peer has known for half a period. After
 # a longer interval, this includes the members that the peer learned of just after the first message.
@@ -72,7 +72,7 @@ class RosterDelivery:
         self._on_finished = on_finished
         interval = min(AGAIN_PERIODS * manifest.gossip_period, MAX_AGAIN_SECONDS)
         self._retries = Retries(
-            out, DELIVERY_ALARM, beat=interval, at_once=MAX_PENDING, kinds=bool(manifest.grace_period)
+            out, DELIVERY_ALARM, RetryPolicy(beat=interval, at_once=MAX_PENDING, kinds=bool(manifest.grace_period))
         )
 
         self._queues: dict[Address, _MemberQueue] = {}

@@ -9,17 +9,17 @@ Each member fetches its roster and checks it. If joining has ended early, the le
 
 from collections.abc import Callable
 
-from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError
-from p2p_labeldp.events import Adversary, Name
+from p2p_labeldp.events import Name
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import address_of
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.discovery.joining import LearnerJoining
 from p2p_labeldp.protocol.learner.rosters import early_endings, merging
 from p2p_labeldp.protocol.learner.rosters.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.rosters.early_endings import EarlyEndings
 from p2p_labeldp.protocol.learner.rosters.introductions import Introductions
-from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
+from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Done, GetRoster, Message, Push, Refusal, RosterReply
 from p2p_labeldp.protocol.roster_members import in_order
 from p2p_labeldp.protocol.stored_events import Heard, Rostered, SignedRoster
@@ -28,7 +28,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 
 
 class RosterSigner:
-    """Signs and sends the rosters, and knows their members. ``Collector`` explains the arguments that are not listed.
+    """Signs and sends the rosters, and knows their members.
 
     When joining is over, the learner calls ``sign``, ``enter``, ``publish`` and ``deliver``.
 
@@ -42,30 +42,22 @@ class RosterSigner:
     def __init__(
         self,
         out: Outbox,
+        context: LearnerRoundContext,
         joining: LearnerJoining,
         introductions: Introductions,
         *,
-        adversary: Adversary | None,
-        opened: OpenedManifest,
-        keys: KeyRing,
-        flawless_network: bool,
-        least_flip: float,
         on_timetable: Callable[[bytes, Deadlines, float], None],
         on_refusal: Callable[[bytes, float], None],
         screen_roster_request: Callable[[bytes], Refusal | None],
     ) -> None:
         self._out = out
+        self._context = context
         self._joining = joining
         self._introductions = introductions
-        self._adversary = adversary
         self._records = joining.records
-        self._opened = opened
-        self._keys = keys
         self._on_refusal = on_refusal
         self._screen_roster_request = screen_roster_request
-        self._deadlines = opened.manifest.deadlines
-        self._flawless_network = flawless_network
-        self._least_flip = least_flip
+        self._deadlines = context.opened.manifest.deadlines
 
         self.rosters: dict[int, ClusterRoster] = {}
         self.grouping = merging.Grouping()  # of the rosters, unless they were signed before a restart
@@ -76,8 +68,8 @@ class RosterSigner:
 
         self.early = EarlyEndings(
             machine=out,
-            opened=opened,
-            keys=keys,
+            opened=context.opened,
+            keys=context.keys,
             signed=on_timetable,
             refused=on_refusal,
             is_wanted=lambda member: screen_roster_request(member) is None,
@@ -87,7 +79,7 @@ class RosterSigner:
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""
-        return self.ordinals[peer_id] if self._opened.manifest.is_local else peer_id.hex()
+        return self.ordinals[peer_id] if self._context.opened.manifest.is_local else peer_id.hex()
 
     def roster_of(self, peer_id: bytes) -> ClusterRoster | None:
         """Returns the roster that lists this peer, or None."""
@@ -115,7 +107,7 @@ class RosterSigner:
         running_rosters = (roster for roster in self.rosters.values() if not roster.is_retired)
         untimed_rosters = [roster for roster in running_rosters if roster.adversary != "malicious"]
         can_sign_timetable = not has_timetable and now < self._deadlines.join
-        if self._opened.manifest.grace_period and untimed_rosters and can_sign_timetable:
+        if self._context.opened.manifest.grace_period and untimed_rosters and can_sign_timetable:
             self.early.resume(untimed_rosters, self.addresses, now)
 
     def take_late_record(self, message: Push, sender: bytes, now: float) -> Message:
@@ -158,17 +150,17 @@ class RosterSigner:
         members = [entry.signer for entry in entries]
         if not members and self.grouping.unions:
             return None
-        states = self._introductions.collect_states(members) if self._adversary == "malicious" else b""
+        states = self._introductions.collect_states(members) if self._context.adversary == "malicious" else b""
         try:
             envelope, _ = rosters.make(
-                self._opened,
+                self._context.opened,
                 cluster=cluster,
                 members=members,
-                keys=self._keys,
-                adversary=self._adversary,
+                keys=self._context.keys,
+                adversary=self._context.adversary,
                 states=states,
                 limits=self._introductions.collect_limits(members),
-                least_flip=self._least_flip,
+                least_flip=self._context.least_flip,
             )
         except LabelDPError as exc:  # too small for any privacy, or too large
             self._out.reject(f"cluster {cluster}: {exc}", now)
@@ -178,8 +170,8 @@ class RosterSigner:
 
     def _merge_small_clusters(self) -> None:
         """Numbers the unions after the clusters of the manifest, by which a restarted learner recognises them."""
-        clustering = self._opened.clustering
-        minimum_size = self._opened.manifest.minimum_size
+        clustering = self._context.opened.clustering
+        minimum_size = self._context.opened.manifest.minimum_size
         self.grouping = merging.group_with_advice(self._records.by_cluster(), clustering, minimum_size)
         for union, members in enumerate(self.grouping.unions, start=clustering.count):
             self._records.unite(union, members)
@@ -190,7 +182,9 @@ class RosterSigner:
             return
         clusters = [(self.rosters.get(cluster), self._records.listed(cluster)) for cluster in self._records.clusters]
         have_records = self._members_with_all_records()
-        with_timetable = self._flawless_network and bool(self._joining.fan_out) and self._joining.survey.is_undisturbed
+        with_timetable = (
+            self._context.flawless_network and bool(self._joining.fan_out) and self._joining.survey.is_undisturbed
+        )
         self.early.begin(clusters, now, have_records=have_records, with_timetable=with_timetable)
 
     def _members_with_all_records(self) -> set[bytes]:
@@ -210,8 +204,8 @@ class RosterSigner:
         They do so only in a round with a quorum. If a single cluster lacks its quorum, a member whose clock is a little
         behind would take the roster for an early one, and refuse it.
         """
-        quorum = self._opened.manifest.quorum
-        return bool(quorum) and (self._opened.clustering.count > 1 or len(self._records) >= quorum)
+        quorum = self._context.opened.manifest.quorum
+        return bool(quorum) and (self._context.opened.clustering.count > 1 or len(self._records) >= quorum)
 
     def recorded_addresses(self) -> list[Address]:
         return [address_of(entry) for cluster in self._records.clusters for entry in self._records.listed(cluster)]
@@ -220,7 +214,7 @@ class RosterSigner:
         """Stores where the members are, if the learner may have to send them a message after a restart."""
         members = self.recorded_addresses()
         self.addresses |= {member.peer_id: member for member in members}
-        if self._opened.manifest.grace_period or self._opened.manifest.masking is not None:
+        if self._context.opened.manifest.grace_period or self._context.opened.manifest.masking is not None:
             addresses = tuple((member.peer_id, member.host, member.port) for member in members)
             self._out.persist(Heard(peer=self._out.name, at=now, addresses=addresses))
 
@@ -228,9 +222,9 @@ class RosterSigner:
         """Takes note of the stored rosters, when they are signed and again after a restart."""
         self._joining.discovery.end()
         for signed in rostered.rosters:
-            roster = ClusterRoster.of(signed, keys=self._keys)
+            roster = ClusterRoster.of(signed, keys=self._context.keys)
             self.rosters[signed.cluster] = roster
-            is_union = signed.cluster >= self._opened.clustering.count
+            is_union = signed.cluster >= self._context.opened.clustering.count
             if is_union:
                 self._records.unite(signed.cluster, roster.members)
             self.cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
@@ -246,7 +240,7 @@ class RosterSigner:
 
     def reply_with_roster(self, message: GetRoster, sender: bytes, now: float) -> Message:
         """Returns the roster of a cluster, unless the sender's label would be spent in vain."""
-        if message.round_id != self._opened.round_id:
+        if message.round_id != self._context.opened.round_id:
             return Refusal("another_round")
         self._joining.note_roster_request(sender, now)
         if self._joining.is_gathering():

@@ -9,7 +9,6 @@ the learner (``joining_by_mail``). None of these parts can read the label or spe
 from collections.abc import Callable
 
 from p2p_labeldp.events import Outcome
-from p2p_labeldp.protocol.gossip import pace
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.peer.joining import early_phases
@@ -26,7 +25,7 @@ from p2p_labeldp.runtime.address import Address
 
 
 class PeerJoining:
-    """Creates and starts those parts. ``Peer`` explains the arguments that are not listed.
+    """Creates and starts those parts. ``Peer`` and ``PeerSettings`` explain the arguments that are not listed.
 
     Args:
         phase_class: ``JoinPhase``, or a subclass that a subclass of ``Peer`` names.
@@ -49,7 +48,6 @@ class PeerJoining:
         end_visit: Callable[[float], None] | None,
     ) -> None:
         context = peer.context
-        manifest = context.opened.manifest
         self._peer = peer
         self._own_record = own
         self._contacts = tuple(contact for contact in contacts if contact.peer_id != context.keys.peer_id)
@@ -63,12 +61,8 @@ class PeerJoining:
             directory=peer.directory,
             learner=context.learner.peer_id,
             contacts=first_contacts,
-            enough=manifest.minimum_size,
-            period=manifest.gossip_period,
-            deadline=manifest.deadlines.join,
-            slow_until=0.0 if fan_out else pace.slow_until(manifest),
-            fan_out=max(fan_out, 1),
-            awaited=bool(fan_out and manifest.quorum),
+            manifest=context.opened.manifest,
+            fan_out=fan_out,
             rng=peer.rng,
             on_news=self.on_news,
         )

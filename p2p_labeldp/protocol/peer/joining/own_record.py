@@ -24,7 +24,7 @@ from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import WAIT_SECONDS, Retries, Try, is_final
+from p2p_labeldp.runtime.retries import WAIT_SECONDS, Retries, RetryPolicy, Try, is_final
 
 _REGISTER_ALARM = "register"
 _ANNOUNCE_ALARM = "announce"
@@ -148,15 +148,14 @@ class OwnRecord:
         # In a round with a grace period the retry interval grows, and the peer divides its request rate between
         # announcements and the other requests that it retries. With 0, the interval stays constant.
         request_kinds = 2 if self._peer.schedule.has_grace_period else 0
-        return Retries(
-            self._peer,
-            _ANNOUNCE_ALARM,
+        policy = RetryPolicy(
             beat=waiting.FIRST_PAUSE_SECONDS,
             patience=waiting.PAUSE_SECONDS,
             max_backoff=waiting.PAUSE_SECONDS,
             kinds=request_kinds,
             mail=self._peer.schedule.mail,
         )
+        return Retries(self._peer, _ANNOUNCE_ALARM, policy)
 
     def _make_announcement_attempt(self, to: Address) -> Try | None:
         """Returns recipient, message and result handler of the next attempt, or None if it is of no more use."""

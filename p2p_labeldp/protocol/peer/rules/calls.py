@@ -41,7 +41,7 @@ from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
 from p2p_labeldp.randomness import Randomness
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries, Try
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try
 
 ALARM = "calls"
 # A peer keeps an eighth of its calls in flight, so a cluster of any size takes about eight round trips. If peers share
@@ -140,9 +140,7 @@ class MemberCalls:
     def _make_retries(self) -> Retries:
         schedule = self._schedule
         exchange_seconds = schedule.deadlines.exchange - schedule.deadlines.join
-        return Retries(
-            self._out,
-            ALARM,
+        policy = RetryPolicy(
             beat=waiting.FIRST_PAUSE_SECONDS,  # the retry interval
             patience=self.RETRY_TIMEOUT_FRACTION * exchange_seconds,  # the retry timeout
             at_once=max(MIN_IN_FLIGHT, math.ceil(IN_FLIGHT_FRACTION * len(self._roster.members))),
@@ -150,6 +148,7 @@ class MemberCalls:
             kinds=2 if schedule.has_grace_period else 0,  # calls and polls share one rate of retries
             mail=schedule.mail,
         )
+        return Retries(self._out, ALARM, policy)
 
     def _longest_backoff(self) -> float:
         return waiting.PAUSE_SECONDS

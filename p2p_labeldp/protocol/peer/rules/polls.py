@@ -14,6 +14,7 @@ that has just woken up often needs a moment.
 
 import math
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
 
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -29,6 +30,27 @@ OVERDUE_FACTOR = 3.0  # multiple of the last round-trip time, after which a poll
 MIN_RETRY_TIMEOUT_SECONDS = 1.25
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PollSchedule:
+    """What sets the intervals between polls.
+
+    Args:
+        deadlines: Those of the manifest.
+        first_pause: The shortest interval, in seconds, with which the backoff begins.
+        mail: That of the manifest, with which the interval can grow further (``waiting.long_backoff``).
+    """
+
+    deadlines: Deadlines
+    first_pause: float = FIRST_PAUSE_SECONDS
+    mail: float = 0.0
+
+    @property
+    def max_pause(self) -> float:
+        """The interval at which the usual backoff ends, so that enough polls fit into the last phase."""
+        pause_that_fits = (self.deadlines.report - self.deadlines.closing) / waiting.MIN_POLLS_LEFT
+        return max(self.first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
+
+
 class Polls:
     """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
 
@@ -37,22 +59,20 @@ class Polls:
 
     In a round with a grace period, ``kinds`` returns the number of kinds of requests that the peer retries.
     ``on_return`` is called with ``now`` when the learner replies after a long gap, in which the peer may have been
-    suspended or cut off. ``mail`` is that of the manifest.
+    suspended or cut off.
     """
 
     def __init__(
         self,
         out: Outbox,
         learner: Address,
-        ends: Deadlines,
+        schedule: PollSchedule,
         *,
         reply_seconds: Callable[[], float],
         request: Callable[[], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],
         kinds: Callable[[], int] = lambda: 0,
         on_return: Callable[[float], None] = lambda _now: None,
-        first_pause: float = FIRST_PAUSE_SECONDS,
-        mail: float = 0.0,
     ) -> None:
         self._out = out
         self._learner = learner
@@ -63,11 +83,8 @@ class Polls:
         self._on_return = on_return
 
         # The intervals between polls
-        pause_that_fits = (ends.report - ends.closing) / waiting.MIN_POLLS_LEFT
-        self._max_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
-        self._first_pause = first_pause
-        self._pause = first_pause
-        self._mail = mail
+        self._schedule = schedule
+        self._pause = schedule.first_pause
         self._asked_pause = 0.0  # by the learner
         self._retry_timeout = 0.0  # until the last poll is retried, if it has no reply
 
@@ -88,21 +105,21 @@ class Polls:
 
     def poll_now(self, now: float) -> None:
         """Polls now, and resets the backoff."""
-        self._pause = self._first_pause
+        self._pause = self._schedule.first_pause
         self._reset_backoff(now)
         self._reply_due = min(self._reply_due, now)
         self._send(now)
 
     def poll_soon(self, now: float) -> None:
         """Polls after the shortest interval, because other members wait for this peer's relayed answers."""
-        self._pause = self._first_pause
+        self._pause = self._schedule.first_pause
         self._reset_backoff(now)
-        self._out.hasten_alarm(ALARM, now + max(self._first_pause, self._asked_pause))
+        self._out.hasten_alarm(ALARM, now + max(self._schedule.first_pause, self._asked_pause))
 
     def note_progress(self, now: float) -> None:
         """Resets the idle backoff, because the peer has an update that can wait for the next usual poll."""
         if self._idle_pause(now, since=self._news_at):
-            self._out.hasten_alarm(ALARM, now + max(self._max_pause, self._asked_pause))
+            self._out.hasten_alarm(ALARM, now + max(self._schedule.max_pause, self._asked_pause))
         self._reset_backoff(now)
 
     def _reset_backoff(self, now: float) -> None:
@@ -112,7 +129,7 @@ class Polls:
     def _idle_pause(self, now: float, *, since: float) -> float:
         """Returns the interval of a peer for which nothing happens. The long backoff counts from ``since``."""
         usual = waiting.idle_backoff(now - self._progress_at, kinds=self._count_request_kinds())
-        return max(usual, waiting.long_backoff(now - since, mail=self._mail))
+        return max(usual, waiting.long_backoff(now - since, mail=self._schedule.mail))
 
     def stop(self) -> None:
         """Stops polling. Later replies are ignored."""
@@ -162,4 +179,4 @@ class Polls:
         idle_pause = self._idle_pause(now, since=self._news_at)
         self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), idle_pause)
         self._out.set_alarm(ALARM, self._reply_due)
-        self._pause = min(2 * self._pause, self._max_pause)
+        self._pause = min(2 * self._pause, self._schedule.max_pause)

@@ -27,7 +27,7 @@ from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.peer.rules.channel import ChannelKeys
-from p2p_labeldp.protocol.peer.rules.polls import Polls
+from p2p_labeldp.protocol.peer.rules.polls import Polls, PollSchedule
 from p2p_labeldp.protocol.peer.rules.report_delivery import ReportDelivery
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
@@ -89,14 +89,16 @@ class PoolRule(ABC):
         self._polls = Polls(
             peer,
             context.learner,
-            context.opened.manifest.deadlines,
+            PollSchedule(
+                deadlines=context.opened.manifest.deadlines,
+                first_pause=self._choose_first_pause(),
+                mail=context.opened.manifest.mail,
+            ),
             reply_seconds=lambda: peer.learner_seconds,
             request=self._make_poll,
             on_reply=self._on_pool_reply,
             kinds=self._count_request_kinds,
             on_return=self._on_return,
-            first_pause=self._choose_first_pause(),
-            mail=context.opened.manifest.mail,
         )
 
         # The progress of the agreement

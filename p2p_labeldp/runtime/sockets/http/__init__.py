@@ -17,9 +17,19 @@
 The signatures are those of ``crypto.http_signatures``. Neither side passes on data that does not verify.
 """
 
-from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused
+from p2p_labeldp.runtime.sockets.http.client import ClientLimits, HttpClient, Refused
 from p2p_labeldp.runtime.sockets.http.conventions import CONTENT_TYPE, MAX_BODY_BYTES, ROUTE
 from p2p_labeldp.runtime.sockets.http.rate_limit import Rate
-from p2p_labeldp.runtime.sockets.http.server import HttpServer
+from p2p_labeldp.runtime.sockets.http.server import HttpServer, ServerLimits
 
-__all__ = ["CONTENT_TYPE", "MAX_BODY_BYTES", "ROUTE", "HttpClient", "HttpServer", "Rate", "Refused"]
+__all__ = [
+    "CONTENT_TYPE",
+    "MAX_BODY_BYTES",
+    "ROUTE",
+    "ClientLimits",
+    "HttpClient",
+    "HttpServer",
+    "Rate",
+    "Refused",
+    "ServerLimits",
+]

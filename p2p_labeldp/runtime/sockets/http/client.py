@@ -74,11 +74,11 @@ def describe_remote_fault(error: Exception) -> str | None:
     return cause(error) if isinstance(error, RemoteProtocolError | _FaultyResponse) else None
 
 
-class HttpClient:
-    """Sends the requests of all peers of a process. Use it with ``async with``.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClientLimits:
+    """How many connections a client opens, and how much it reads.
 
     Args:
-        wall_clock: Returns Unix seconds.
         max_connections: Maximum number of open connections, without the spare ones. Further requests wait.
         spare_connections: Further connections for servers that do not answer, so that requests to others do not wait
             for these. ``connection_limit`` explains how they are used. The simulated clock needs none. With spare
@@ -86,7 +86,29 @@ class HttpClient:
         to_one: Maximum number of connections to one host and port.
         apart: Hosts and ports that ``max_connections`` does not count, such as the learner's.
         max_body_bytes: Longest accepted response.
-        local_host: Address to connect from. By default the system chooses it.
+    """
+
+    max_connections: int = MAX_CLIENT_CONNECTIONS
+    spare_connections: int = 0
+    to_one: int = MAX_CONNECTIONS_TO_ONE
+    apart: frozenset[HostPort] = frozenset()
+    max_body_bytes: int = MAX_BODY_BYTES
+
+    def __post_init__(self) -> None:
+        if self.max_connections < 1:
+            raise ConfigurationError(f"{self.max_connections} given; it must be 1 or more", field="max_connections")
+        if self.spare_connections < 0:
+            raise ConfigurationError(f"{self.spare_connections} given; it must be 0 or more", field="spare_connections")
+
+
+_DEFAULT_LIMITS = ClientLimits()
+
+
+class HttpClient:
+    """Sends the requests of all peers of a process. Use it with ``async with``.
+
+    Args:
+        wall_clock: Returns Unix seconds.
         tls: Use TLS with this context. Without it connections are plain.
         proxy: URL of an HTTP proxy for all requests.
         keep_alive: Hosts and ports whose connections stay open for the next request. Never name a peer here: after a
@@ -101,14 +123,9 @@ class HttpClient:
 
     def __init__(
         self,
+        limits: ClientLimits = _DEFAULT_LIMITS,
         *,
         wall_clock: Callable[[], float] = time.time,
-        max_connections: int = MAX_CLIENT_CONNECTIONS,
-        spare_connections: int = 0,
-        to_one: int = MAX_CONNECTIONS_TO_ONE,
-        apart: frozenset[HostPort] = frozenset(),
-        max_body_bytes: int = MAX_BODY_BYTES,
-        local_host: str | None = None,
         tls: ssl.SSLContext | None = None,
         proxy: str | None = None,
         keep_alive: frozenset[HostPort] = frozenset(),
@@ -116,22 +133,18 @@ class HttpClient:
         keep_all: bool = False,
         gateways: Mapping[HostPort, HostPort] | None = None,
     ) -> None:
-        if max_connections < 1:
-            raise ConfigurationError(f"{max_connections} given; it must be 1 or more", field="max_connections")
-        if spare_connections < 0:
-            raise ConfigurationError(f"{spare_connections} given; it must be 0 or more", field="spare_connections")
         self.traffic = TrafficCount()
         self.failing_hosts = FailingHosts()
         self._clock = wall_clock if clock is None else clock.unix_time
         self._times_out = clock is None
-        self._max_body = max_body_bytes
-        self._local_host = local_host
+        self._limits = limits
         self._tls = tls
         self._proxy = proxy
 
-        spare = spare_connections if clock is None else 0
-        self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart, spare=spare)
-        self._apart = apart
+        spare = limits.spare_connections if clock is None else 0
+        self._connections = ConnectionLimit(
+            in_all=limits.max_connections, to_one=limits.to_one, apart=limits.apart, spare=spare
+        )
         self._keep_alive = keep_alive
         self._keep_all = keep_all and clock is not None
         self._gateways = gateways or {}
@@ -153,7 +166,7 @@ class HttpClient:
         A program can start hundreds of peers one by one, which together must not send more than a shard would.
         """
         self._connections = _shared_limits.setdefault(asyncio.get_running_loop(), self._connections)
-        self._connections.keep_apart(self._apart)
+        self._connections.keep_apart(self._limits.apart)
 
     @property
     def queue_quota(self) -> int:
@@ -239,7 +252,7 @@ class HttpClient:
         if keeps_alive not in self._sessions:
             idle = NEVER_SECONDS if self._keep_all else posting.IDLE_SECONDS
             self._sessions[keeps_alive] = posting.open_session(
-                local_host=self._local_host, keep_alive=keeps_alive, idle_seconds=idle, resolver=self._names
+                keep_alive=keeps_alive, idle_seconds=idle, resolver=self._names
             )
         sent = signing.sign_post(key, to, body, now=self._clock())
         traffic.messages_sent += 1
@@ -249,7 +262,7 @@ class HttpClient:
             ROUTE,
             sent,
             body,
-            longest=self._max_body,
+            longest=self._limits.max_body_bytes,
             tls=self._tls,
             session=self._sessions[keeps_alive],
             proxy=self._proxy,

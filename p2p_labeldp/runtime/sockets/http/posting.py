@@ -2,9 +2,7 @@
 
 import asyncio
 import base64
-import socket
 import ssl
-import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
@@ -21,8 +19,6 @@ from p2p_labeldp.runtime.sockets.http.conventions import MAX_FIELD_BYTES, MAX_FI
 
 CACHED_URLS = 1 << 12
 IDLE_SECONDS = 2.0  # how long an unused connection stays open; much less than the server's timeout
-
-_IP_BIND_ADDRESS_NO_PORT = 24  # Linux; a Python that was built against old headers lacks the name
 
 
 class Unreadable(RemoteProtocolError):
@@ -81,7 +77,6 @@ class _AbortingConnector(_Connector):
 
 def open_session(
     *,
-    local_host: str | None = None,
     keep_alive: bool = False,
     idle_seconds: float = IDLE_SECONDS,
     resolver: AbstractResolver | None = None,
@@ -91,7 +86,6 @@ def open_session(
     The session has no timeout and no limit on connections: the caller enforces both.
 
     Args:
-        local_host: Address to connect from. By default the system chooses it.
         keep_alive: Whether a connection stays open for the next request. By default it closes after the response.
         idle_seconds: How long such a connection stays open without a request.
         resolver: Looks up host names. By default each request asks the system.
@@ -103,8 +97,6 @@ def open_session(
         keepalive_timeout=idle_seconds if keep_alive else None,
         use_dns_cache=False,
         resolver=resolver,
-        local_addr=None if local_host is None else (local_host, 0),
-        socket_factory=None if local_host is None else _bindable_socket,
     )
     return aiohttp.ClientSession(
         connector=connector,
@@ -127,7 +119,6 @@ async def post(
     body: bytes,
     *,
     longest: int,
-    local_host: str | None = None,
     tls: ssl.SSLContext | None = None,
     session: aiohttp.ClientSession | None = None,
     proxy: str | None = None,
@@ -138,14 +129,14 @@ async def post(
 
     ``path`` is printable ASCII without spaces. ``fields`` includes ``host``; the length of the body is added here.
     ``longest`` is the most bytes of the response's body. Without a ``session`` of ``open_session``, one is made for
-    this request, which connects from ``local_host``. ``tls`` and ``proxy`` are those of ``HttpClient``.
+    this request. ``tls`` and ``proxy`` are those of ``HttpClient``.
 
     Raises:
         Unreadable: There was no response, or one that is not accepted.
         OSError: The connection failed.
     """
     if session is None:
-        async with open_session(local_host=local_host) as own:
+        async with open_session() as own:
             return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own, proxy=proxy)
     url = _url("http" if tls is None else "https", host, port, path)
     via, login = (None, {}) if proxy is None else _split_credentials(proxy)
@@ -206,14 +197,3 @@ async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
 def _url(scheme: str, host: str, port: int, path: str) -> URL:
     # With ``encoded``, yarl takes the host as it is, so an IPv6 address needs its brackets here.
     return URL.build(scheme=scheme, host=bracket_ipv6(host), port=port, path=path, encoded=True)
-
-
-def _bindable_socket(info: Any) -> socket.socket:
-    """Creates a socket that gets its port when it connects, not when it is bound to an address.
-
-    So two connections from one address can have the same port if they have different destinations.
-    """
-    sock = socket.socket(*info[:3])
-    if sys.platform == "linux":
-        sock.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
-    return sock

@@ -27,6 +27,7 @@ import logging
 import math
 import time
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
 from typing import NoReturn, cast
 
 import aiohttp
@@ -83,6 +84,32 @@ TOTAL_RATE = Rate(per_second=200.0, burst=5000.0)
 _log = logging.getLogger(__name__)
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServerLimits:
+    """How much a server accepts. The defaults are those of a peer; a learner needs more connections and a higher rate.
+
+    Args:
+        allowed_skew_seconds: Largest accepted difference between a sender's clock and ours.
+        max_body_bytes: Longest accepted body.
+        max_connections: As for ``Listener``.
+        read_timeout_seconds: As for ``Listener``.
+        nonce_capacity: Maximum number of remembered nonces (``NonceCache``).
+        sender_rate: Rate limit for each sender.
+        total_rate: Rate limit for all requests together, including those that do not verify.
+    """
+
+    allowed_skew_seconds: float = ALLOWED_SKEW_SECONDS
+    max_body_bytes: int = MAX_BODY_BYTES
+    max_connections: int = MAX_SERVER_CONNECTIONS
+    read_timeout_seconds: float = READ_TIMEOUT_SECONDS
+    nonce_capacity: int = DEFAULT_CAPACITY
+    sender_rate: Rate = SENDER_RATE
+    total_rate: Rate = TOTAL_RATE
+
+
+PEER_LIMITS = ServerLimits()
+
+
 class Reply(bytes):
     """The body of a response. If it refuses the request, ``detail`` can say what was wrong."""
 
@@ -107,14 +134,6 @@ class HttpServer(Listener):
             ``ProtocolError`` becomes a 4xx response, any other exception a 500. Neither stops the server. A
             coroutine function can keep the request waiting, and has to limit that time itself.
         wall_clock: Returns Unix seconds.
-        allowed_skew_seconds: Largest accepted difference between a sender's clock and ours.
-        max_body_bytes: Longest accepted body.
-        max_connections: As for ``Listener``. A learner needs more than a peer.
-        read_timeout_seconds: As for ``Listener``.
-        nonce_capacity: Maximum number of remembered nonces (``NonceCache``).
-        sender_rate: Rate limit for each sender.
-        total_rate: Rate limit for all requests together, including those that do not verify. A learner needs a higher
-            limit than a peer.
         monotonic: Returns seconds of a clock that is never set back, for the rates.
 
     Attributes:
@@ -125,18 +144,12 @@ class HttpServer(Listener):
         self,
         key: SigningKey,
         handler: Handler | Callable[[bytes, bytes], Awaitable[bytes]],
+        limits: ServerLimits = PEER_LIMITS,
         *,
         wall_clock: Callable[[], float] = time.time,
-        allowed_skew_seconds: float = ALLOWED_SKEW_SECONDS,
-        max_body_bytes: int = MAX_BODY_BYTES,
-        max_connections: int = MAX_SERVER_CONNECTIONS,
-        read_timeout_seconds: float = READ_TIMEOUT_SECONDS,
-        nonce_capacity: int = DEFAULT_CAPACITY,
-        sender_rate: Rate = SENDER_RATE,
-        total_rate: Rate = TOTAL_RATE,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        super().__init__(max_connections=max_connections, read_timeout_seconds=read_timeout_seconds)
+        super().__init__(max_connections=limits.max_connections, read_timeout_seconds=limits.read_timeout_seconds)
         self.traffic = TrafficCount()
         self.is_private: Callable[[bytes], bool] = lambda _body: False
         self._warnings = LimitedLog(_log.warning, monotonic)
@@ -145,12 +158,11 @@ class HttpServer(Listener):
         self._key = key
         self._handler = handler
         self._clock = wall_clock
-        self._allowed_skew = allowed_skew_seconds
-        self._max_body = max_body_bytes
-        self._nonces = NonceCache(nonce_capacity, allowed_skew_seconds=allowed_skew_seconds)
+        self._limits = limits
+        self._nonces = NonceCache(limits.nonce_capacity, allowed_skew_seconds=limits.allowed_skew_seconds)
         self._monotonic = monotonic
-        self._sender_limiter = Limiter(sender_rate)
-        self._total_limiter = Limiter(total_rate, capacity=1)
+        self._sender_limiter = Limiter(limits.sender_rate)
+        self._total_limiter = Limiter(limits.total_rate, capacity=1)
 
         self._buffered = 0
         self._guests: dict[str, HttpServer] = {}  # servers that share this listener, by their field Host
@@ -227,7 +239,7 @@ class HttpServer(Listener):
         length = request.content_length
         if length is None or "transfer-encoding" in fields:
             raise Unfit(411, "length")
-        if length > self._max_body:
+        if length > self._limits.max_body_bytes:
             raise Unfit(413, "size")
         if fields.get("expect", "").lower() == "100-continue" and request.version >= aiohttp.HttpVersion11:
             await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
@@ -259,7 +271,7 @@ class HttpServer(Listener):
             host=_authority_and_path(request)[0],
             nonces=self._nonces,
             now=self._clock(),
-            allowed_skew_seconds=self._allowed_skew,
+            allowed_skew_seconds=self._limits.allowed_skew_seconds,
         )
         self._charge(self._sender_limiter, sender.public)
         return sender

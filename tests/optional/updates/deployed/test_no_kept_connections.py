@@ -20,9 +20,9 @@ class IdlePeer(PollingPeer):
 async def test_only_the_peers_of_a_local_run_keep_connections_to_their_learner(monkeypatch, is_local_run, kept):
     clients = []
 
-    def create_client(**options):
+    def create_client(limits, **options):
         clients.append(options)
-        return HttpClient(**options)
+        return HttpClient(limits, **options)
 
     async def run_nobody(_process, _parties):
         await asyncio.sleep(0)

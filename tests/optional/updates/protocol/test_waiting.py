@@ -118,7 +118,7 @@ def played(fault, *, begins, seconds, patience=0.0):
                 if away or learner.over:
                     peer.failed(request.send_id, "timeout", of_peers)
                 else:
-                    reply = learner.receive(request.message, peer._keys.peer_id, now)
+                    reply = learner.receive(request.message, peer._settings.keys.peer_id, now)
                     peer.answered(request.send_id, reply, of_peers)
         effects = learner.effects()
         answers += [event.answers for event in events_in(effects, Averaged)]

@@ -22,6 +22,7 @@ from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Pooled
 from p2p_labeldp.protocol.learner.agreement.cluster_phase import TRANSITIONS, ClusterPhase, ClusterState
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.messages import GetPool, GetRoster, Refusal, Report
 
 TOLERANT_ROUND = open_round(nonce=PATIENT_NONCE, tolerated_loss=0.4)  # can go on without the last reports
@@ -41,15 +42,10 @@ def state_of(learner):
 
 def restart(learner):
     """Replaces the driver's state machine, so that the driver keeps the stored events of all starts."""
-    learner.machine = Collector.restore(
-        learner.persisted(object),
-        envelope=b"manifest",
-        opened=learner.machine.opened,
-        keys=LEARNER,
-        round_keys=ROUND,
-        rng=random.Random(1),
-        adversary=roster_signed_by(learner).adversary,
+    context = LearnerRoundContext(
+        envelope=b"manifest", opened=learner.machine.opened, keys=LEARNER, adversary=roster_signed_by(learner).adversary
     )
+    learner.machine = Collector(context, round_keys=ROUND, rng=random.Random(1), log=learner.persisted(object))
     learner.start(learner.now)
 
 

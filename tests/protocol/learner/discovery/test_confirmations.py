@@ -18,6 +18,7 @@ from support.rounds.waiting_round import WaitingRound
 
 from p2p_labeldp import randomness
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.discovery.confirmations import TRIES, TRUSTING_PERIODS
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import TOPIC, Digest, Done, GetRoster, Push, Refusal
@@ -34,11 +35,8 @@ def registration(number, opened=OPENED):
 
 def learner_with_registrations(*numbers, opened=OPENED):
     rng = randomness.replay(0, 0).gossip()
-    learner = Driver(
-        Collector(
-            envelope=b"", opened=opened, keys=LEARNER, round_keys=ROUND, rng=rng, adversary="malicious", fan_out=1
-        )
-    )
+    context = LearnerRoundContext(envelope=b"", opened=opened, keys=LEARNER, adversary="malicious", fan_out=1)
+    learner = Driver(Collector(context, round_keys=ROUND, rng=rng))
     learner.start()
     for number in numbers:
         assert learner.receive(registration(number, opened), keys(number).peer_id, 0.0) == Done()

@@ -31,6 +31,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol.gossip.record_set import salted_id, short_id
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.discovery import peer_discovery
 from p2p_labeldp.protocol.learner.discovery.first_contacts import IDS_A_PLACE
 from p2p_labeldp.protocol.learner.discovery.peer_discovery import ASKED_A_CLUSTER
@@ -50,17 +51,10 @@ def requests_until(time, learner):
     return learner.sent(Digest)[sent_before:]
 
 
-def custom_learner(opened, **options):
-    """Returns a learner that has not started, with further options of ``Collector``."""
-    machine = Collector(
-        envelope=b"manifest",
-        opened=opened,
-        keys=LEARNER,
-        round_keys=ROUND,
-        rng=random.Random(1),
-        adversary="malicious",
-        **options,
-    )
+def custom_learner(opened, *, log=(), **options):
+    """Returns a learner that has not started, with further fields of its context."""
+    context = LearnerRoundContext(envelope=b"manifest", opened=opened, keys=LEARNER, adversary="malicious", **options)
+    machine = Collector(context, round_keys=ROUND, rng=random.Random(1), log=log)
     return Driver(machine)
 
 

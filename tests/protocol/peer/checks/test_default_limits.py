@@ -8,10 +8,10 @@ from collections import Counter
 import numpy as np
 import pytest
 from scipy.stats import binom
-from support.rounds import hand_driven_updates
+from support.rounds import hand_driven_round, hand_driven_updates
 from support.rounds.deployed_rounds import KEYS, SUM, DeployedRound
 from support.rounds.driver import Driver
-from support.rounds.hand_driven_round import ROSTER_TIME, keys, open_round, peer_arguments, peer_records, roster
+from support.rounds.hand_driven_round import ROSTER_TIME, keys, open_round, peer_records, roster
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
@@ -62,7 +62,7 @@ def draw_round(rng):
 def offered(opened, members, envelope, **limits):
     kind = Peer if opened.manifest.masking is None else SummingPeer
     own = {"policy": policy_of(**limits), "label_space": LabelSpace(classes=opened.manifest.classes)}
-    driver = Driver(kind(**peer_arguments(opened=opened, study=False, ordinal=0, **own)))
+    driver = Driver(hand_driven_round.peer(kind=kind, opened=opened, is_local=False, ordinal=0, **own))
     driver.start()
     if not driver.machine.over:
         driver.push_records(*peer_records([one for one in members if one != 1], opened=opened, ordinal=0))

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from support.inputs.earlier_releases import SIX_MEMBERS, release, release_at_the_flip_of_six
+from support.rounds import hand_driven_round
 from support.rounds.driver import Driver
 from support.rounds.hand_driven_exchange import fetch_label
 from support.rounds.hand_driven_round import (
@@ -19,7 +20,6 @@ from support.rounds.hand_driven_round import (
     committed_peer,
     keys,
     manifest,
-    peer_arguments,
     peer_awaiting_roster,
     peer_given_roster,
     planned_flip,
@@ -35,7 +35,6 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.messages import TOPIC, Call, Digest, Refusal
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.checks.policy import Policy
-from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.randomness import Secret
@@ -91,7 +90,7 @@ def test_the_release_is_stored_before_the_first_call_is_sent():
 def test_after_a_restart_the_members_get_the_flipped_label_of_the_ledger(label, flipped_label, adversary):
     log = committed_peer(label=label, adversary=adversary).persisted(object)
     ledger = Ledger([release(flipped_label=flipped_label, adversary=adversary)])
-    restarted = Driver(Peer.restore(log, **peer_arguments(label=label, ledger=ledger)))
+    restarted = Driver(hand_driven_round.peer(log=log, label=label, ledger=ledger))
     restarted.start(ROSTER_TIME + 0.5)
     assert {fetch_label(restarted, caller) for caller in (2, 3, 4, 5)} == {flipped_label}
     assert not restarted.facts(Flipped)
@@ -212,7 +211,7 @@ def choices_of_thirty_peers(**changes):
     """Lets thirty peers with fixed secrets and empty ledgers make their two random choices."""
     choices = Choices([], [])
     for number in range(30):
-        driver = committed_peer(randomness=secret(number), **changes)
+        driver = committed_peer(coins=secret(number), **changes)
         choices.flipped_labels.append(fetch_label(driver))
         (selection,) = driver.persisted(Asked)
         choices.selected_members.append(selection.mate)

@@ -6,8 +6,9 @@ import re
 
 import pytest
 from support.inputs.earlier_releases import release
+from support.rounds import hand_driven_round
 from support.rounds.driver import Driver
-from support.rounds.hand_driven_round import DEADLINES, OPENED, keys, open_roster, open_round, peer_arguments, roster
+from support.rounds.hand_driven_round import DEADLINES, OPENED, keys, open_roster, open_round, roster
 
 from p2p_labeldp.events import Event, Outcome, Reason
 from p2p_labeldp.protocol.manifest import Masking, nonce_for
@@ -46,7 +47,7 @@ def new_peer(opened, earlier=(), *, label_budget=None, address=None, **limits):
     ledger = Ledger(earlier, another_roster=True, budget=label_budget)
     own = {"ledger": ledger, "policy": Policy(**limits)} | ({"address": address} if address else {})
     kind = Peer if opened.manifest.masking is None else SummingPeer
-    return kind(**peer_arguments(opened=opened, study=False, ordinal=0, **own))
+    return hand_driven_round.peer(kind=kind, opened=opened, is_local=False, ordinal=0, **own)
 
 
 def started(peer, now=0.0):
@@ -154,11 +155,13 @@ def test_a_late_peer_is_not_told_to_loosen_its_limit():
 
 
 def test_a_peer_that_an_earlier_version_let_join_resumes_its_round(monkeypatch):
-    def arguments():
+    def deployed_peer(log=()):
         ledger = Ledger([FLIPPED], another_roster=True)
-        return peer_arguments(opened=TARGET, study=False, ordinal=0, ledger=ledger, policy=Policy(epsilon=1.0))
+        return hand_driven_round.peer(
+            opened=TARGET, log=log, is_local=False, ordinal=0, ledger=ledger, policy=Policy(epsilon=1.0)
+        )
 
     with monkeypatch.context() as patch:
         patch.setattr(round_check, "against_resampling", lambda *_, **__: None)
-        joined = started(Peer(**arguments()))
-    assert not started(Peer.restore(joined.persisted(Event), **arguments()), now=1.0).machine.over
+        joined = started(deployed_peer())
+    assert not started(deployed_peer(joined.persisted(Event)), now=1.0).machine.over

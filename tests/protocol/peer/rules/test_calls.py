@@ -101,9 +101,9 @@ def test_the_secret_of_a_peer_decides_its_decoys_so_that_they_are_the_same_after
     decoys_of_all_secrets = set()
     for number in range(20):
         secret = Secret(bytes([number]) * 32)
-        driver = committed_peer(adversary="curious", randomness=secret)
+        driver = committed_peer(adversary="curious", coins=secret)
         if driver.machine.rule.exchange.selected == keys(1).peer_id:
-            restarted = restarted_peer(driver, driver.now, randomness=secret)
+            restarted = restarted_peer(driver, driver.now, coins=secret)
             decoys = decoys_of(driver)
             assert decoys_of(restarted) == decoys
             decoys_of_all_secrets.add(decoys)

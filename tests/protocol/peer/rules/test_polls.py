@@ -4,7 +4,7 @@ import pytest
 from support.rounds.hand_driven_round import DEADLINES, address
 
 from p2p_labeldp.protocol.messages import GetPool, PoolReply
-from p2p_labeldp.protocol.peer.rules.polls import Polls
+from p2p_labeldp.protocol.peer.rules.polls import Polls, PollSchedule
 
 LONG_PAUSE = 50.0
 OLDER = GetPool(bytes(32), reach=b"\1")
@@ -37,7 +37,12 @@ def test_a_reply_to_an_older_poll_does_not_put_off_the_repeat_of_the_newer_one(a
     out = RecordingOutbox()
     requests = iter([OLDER, NEWER])
     polls = Polls(
-        out, address(9), DEADLINES, reply_seconds=lambda: 0.0, request=lambda: next(requests), on_reply=lambda *_: None
+        out,
+        address(9),
+        PollSchedule(deadlines=DEADLINES),
+        reply_seconds=lambda: 0.0,
+        request=lambda: next(requests),
+        on_reply=lambda *_: None,
     )
     polls.poll_now(1.0)
     polls.poll_now(1.1)

@@ -11,7 +11,7 @@ from support.network.raw_http import ADA, BEN, EVE, NOW, Place, answer_of, clien
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.errors import PeerUnreachable, RosterMismatch
 from p2p_labeldp.runtime.sockets import http
-from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, Refused
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, ClientLimits, HttpClient, Refused
 
 
 async def test_only_the_addressed_peer_can_respond():
@@ -74,9 +74,9 @@ async def test_without_a_signed_response_the_peer_counts_as_unreachable(respond)
 
 async def test_a_response_above_the_maximum_length_is_not_accepted():
     async with faking(answer_of) as fake:
-        async with client(max_body_bytes=6) as c:
+        async with client(ClientLimits(max_body_bytes=6)) as c:
             assert await c.post(ADA, fake, b"ab", timeout=60) == b"answer"
-        async with client(max_body_bytes=5) as c:
+        async with client(ClientLimits(max_body_bytes=5)) as c:
             with pytest.raises(PeerUnreachable, match="body of 6 bytes; at most 5 are accepted"):
                 await c.post(ADA, fake, b"ab", timeout=60)
 
@@ -96,7 +96,7 @@ async def test_an_endless_response_is_cut_off():
     async with client() as c:
         with pytest.raises(PeerUnreachable, match="more than 1048576 bytes"):
             await c.post(ADA, place, b"ab", timeout=60)
-        async with client(max_body_bytes=1 << 23) as patient:  # a larger limit is reached later
+        async with client(ClientLimits(max_body_bytes=1 << 23)) as patient:  # a larger limit is reached later
             with pytest.raises(PeerUnreachable, match="more than 8388608 bytes"):
                 await patient.post(ADA, place, b"ab", timeout=60)
     server.close()

@@ -18,7 +18,7 @@ from p2p_labeldp.protocol.messages import Call, Done
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND, StateMachine
 from p2p_labeldp.runtime.sockets.host import Host
-from p2p_labeldp.runtime.sockets.http import HttpClient, congestion
+from p2p_labeldp.runtime.sockets.http import ClientLimits, HttpClient, congestion
 from p2p_labeldp.runtime.sockets.http.congestion import CongestionWindow
 from p2p_labeldp.runtime.sockets.http.connection_limit import ConnectionLimit
 
@@ -57,7 +57,9 @@ def network(monkeypatch):
 
 def new_client(spare=7 * WINDOW):
     learners = frozenset({(LEARNER.host, LEARNER.port)})
-    return HttpClient(max_connections=WINDOW, spare_connections=spare, apart=learners, keep_alive=learners)
+    return HttpClient(
+        ClientLimits(max_connections=WINDOW, spare_connections=spare, apart=learners), keep_alive=learners
+    )
 
 
 def window_of(client):

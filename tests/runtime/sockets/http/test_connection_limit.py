@@ -7,6 +7,7 @@ from support.network.own_clock import on_own_clock
 from support.network.raw_http import ADA, client, listening
 
 from p2p_labeldp.errors import DeadlineExceeded
+from p2p_labeldp.runtime.sockets.http import ClientLimits
 from p2p_labeldp.runtime.sockets.http.connection_limit import ConnectionLimit
 
 HERE, THERE = ("127.0.0.1", 1), ("127.0.0.1", 2)
@@ -140,7 +141,7 @@ async def test_the_timeout_for_a_response_starts_when_the_request_has_a_connecti
         return body
 
     monkeypatch.setattr(asyncio, "timeout", lambda delay: RecordedTimeout(loop.time() + delay))
-    async with listening() as (_, ben), client(max_connections=1) as c:
+    async with listening() as (_, ben), client(ClientLimits(max_connections=1)) as c:
         c._exchange = exchange
         posts = [asyncio.create_task(c.post(ADA, ben, body, timeout=3600)) for body in (b"first", b"second")]
         await waiting.wait()
@@ -158,7 +159,7 @@ async def test_a_request_that_gets_no_connection_in_time_is_given_up():
         begun.set()
         await asyncio.Future()
 
-    async with listening() as (_, ben), client(max_connections=1) as c:
+    async with listening() as (_, ben), client(ClientLimits(max_connections=1)) as c:
         c._exchange = exchange
         first = asyncio.create_task(c.post(ADA, ben, b"first", timeout=3600))
         await begun.wait()

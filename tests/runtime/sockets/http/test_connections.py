@@ -22,7 +22,7 @@ from support.network.raw_http import (
 )
 
 from p2p_labeldp.errors import ConfigurationError, DeadlineExceeded, PeerUnreachable
-from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
+from p2p_labeldp.runtime.sockets.http import ClientLimits, HttpClient, HttpServer, ServerLimits
 
 if not WINDOWS:
     import resource
@@ -36,7 +36,7 @@ async def test_a_peer_that_never_answers_is_late():
         await over.wait()
         return b""
 
-    async with faking(never) as fake, client(max_connections=1) as c:
+    async with faking(never) as fake, client(ClientLimits(max_connections=1)) as c:
         with pytest.raises(DeadlineExceeded, match=r"0\.05 s"):
             await c.post(ADA, fake, b"ab", timeout=0.05)
         waiting = asyncio.create_task(c.post(ADA, fake, b"ab", timeout=60))
@@ -90,7 +90,7 @@ async def test_no_more_connections_are_open_than_allowed():
         now -= 1
         return answer_of(data)
 
-    async with faking(respond) as fake, client(max_connections=3) as c:
+    async with faking(respond) as fake, client(ClientLimits(max_connections=3)) as c:
         assert await asyncio.gather(*(c.post(ADA, fake, b"ab", timeout=60) for _ in range(12))) == [b"answer"] * 12
     assert most == 3
 
@@ -99,10 +99,10 @@ async def test_no_more_connections_are_open_than_allowed():
 @needs("a limit of open files")
 async def test_hundreds_of_hosts_need_no_more_descriptors_than_connections():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    server = HttpServer(BEN, lambda sender, body: body, wall_clock=clock, sender_rate=usual(burst=300))
+    server = HttpServer(BEN, lambda sender, body: body, ServerLimits(sender_rate=usual(burst=300)), wall_clock=clock)
     port = await server.start("0.0.0.0", 0)
     try:
-        async with client(max_connections=4) as c:
+        async with client(ClientLimits(max_connections=4)) as c:
             used = max(int(name) for name in os.listdir("/proc/self/fd")) + 1
             resource.setrlimit(resource.RLIMIT_NOFILE, (used + 30, hard))
             hosts = [f"127.1.{i // 250}.{i % 250 + 1}" for i in range(300)]
@@ -111,24 +111,6 @@ async def test_hundreds_of_hosts_need_no_more_descriptors_than_connections():
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
         await server.close()
-
-
-async def test_a_client_can_choose_the_address_it_comes_from():
-    seen = []
-
-    async def serve(reader, writer):
-        seen.append(writer.get_extra_info("peername")[0])
-        writer.write(answer_of(await reader.readuntil(b"\r\n\r\n")))
-        writer.close()
-
-    server = await asyncio.start_server(serve, "127.0.0.1", 0)
-    place = Place(BEN.peer_id, "127.0.0.1", server.sockets[0].getsockname()[1])
-    for local in ("127.9.8.7", None):
-        async with client(local_host=local) as c:
-            assert await c.post(ADA, place, b"", timeout=60) == b"answer"
-    server.close()
-    await server.wait_closed()
-    assert seen == ["127.9.8.7", "127.0.0.1"]
 
 
 async def test_proxies_of_the_environment_and_cookies_are_ignored(monkeypatch):
@@ -146,7 +128,7 @@ async def test_proxies_of_the_environment_and_cookies_are_ignored(monkeypatch):
 
 def test_a_client_without_connections_is_refused():
     with pytest.raises(ConfigurationError, match="max_connections: 0 given"):
-        HttpClient(max_connections=0)
+        HttpClient(ClientLimits(max_connections=0))
 
 
 async def test_a_server_behind_a_gateway_replies_with_its_own_key_until_it_closes():

@@ -10,7 +10,7 @@ from support.network.own_clock import on_own_clock
 from support.network.raw_http import ADA, BEN, EVE, Place, client, listening
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.runtime.sockets.http import Refused, connection_limit
+from p2p_labeldp.runtime.sockets.http import ClientLimits, Refused, connection_limit
 from p2p_labeldp.runtime.sockets.http.client import MAX_CLIENT_CONNECTIONS, MAX_CONNECTIONS_TO_ONE, SPARE_CONNECTIONS
 from p2p_labeldp.runtime.sockets.http.connection_limit import OVERDUE_SECONDS, ConnectionLimit
 
@@ -136,7 +136,7 @@ async def test_a_frozen_process_whose_kernel_accepts_connections_does_not_stall_
     with contextlib.ExitStack() as stack:
         listeners = [stack.enter_context(socket.create_server((host, 0))) for _ in range(4)]
         frozen = [Place(EVE.peer_id, *listener.getsockname()) for listener in listeners]
-        async with listening() as (_, ben), client(max_connections=4, spare_connections=28) as c:
+        async with listening() as (_, ben), client(ClientLimits(max_connections=4, spare_connections=28)) as c:
             calls = [asyncio.create_task(c.post(ADA, place, b"", timeout=200)) for place in frozen * 10]
             await asyncio.sleep(0)
             assert await c.post(BEN, ben, b"ab", timeout=100) == b"ba"
@@ -147,7 +147,10 @@ async def test_a_frozen_process_whose_kernel_accepts_connections_does_not_stall_
 
 async def test_a_repeat_has_its_place_of_arrival_once_the_first_try_is_answered():
     seen = []
-    async with listening(lambda _, body: seen.append(body) or b"") as (_, ben), client(max_connections=1) as c:
+    async with (
+        listening(lambda _, body: seen.append(body) or b"") as (_, ben),
+        client(ClientLimits(max_connections=1)) as c,
+    ):
         requests = (ADA, b"Ada"), (ADA, b"Ada again"), (EVE, b"Eve"), (EVE, b"Eve again"), (BEN, b"Ben")
         await asyncio.gather(*(c.post(key, ben, body, timeout=3600) for key, body in requests))
     assert seen == [b"Ada", b"Ada again", b"Eve", b"Eve again", b"Ben"]
@@ -155,4 +158,4 @@ async def test_a_repeat_has_its_place_of_arrival_once_the_first_try_is_answered(
 
 def test_a_negative_number_of_spare_connections_is_refused():
     with pytest.raises(ConfigurationError, match="spare_connections: -1 given"):
-        client(spare_connections=-1)
+        client(ClientLimits(spare_connections=-1))

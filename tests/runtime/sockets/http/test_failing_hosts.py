@@ -17,9 +17,9 @@ from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Call, Done
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine
-from p2p_labeldp.runtime.retries import Retries
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy
 from p2p_labeldp.runtime.sockets.host import Host
-from p2p_labeldp.runtime.sockets.http import HttpClient, Refused, failing_hosts
+from p2p_labeldp.runtime.sockets.http import ClientLimits, HttpClient, Refused, failing_hosts
 from p2p_labeldp.runtime.sockets.http.client import SPARE_CONNECTIONS, RateExceeded
 from p2p_labeldp.runtime.sockets.http.failing_hosts import FAILING_SECONDS, MIN_FAILURES, FailingHosts
 
@@ -46,7 +46,7 @@ class Caller(StateMachine):
         return super().hides(kind) and self._hides_calls
 
     def start(self, now):
-        retries = Retries(self, "calls", beat=1.0, max_backoff=4.0)
+        retries = Retries(self, "calls", RetryPolicy(beat=1.0, max_backoff=4.0))
         for member in MEMBERS:
             retries.add(lambda member=member: (member, self._message, lambda *_: None), now)
 
@@ -69,7 +69,7 @@ async def run_shard(monkeypatch, *, error, until, message=CALL, hides_calls=Fals
         return wire.encode(Done())
 
     monkeypatch.setattr(HttpClient, "_exchange", exchange)
-    client = HttpClient(spare_connections=SPARE_CONNECTIONS)
+    client = HttpClient(ClientLimits(spare_connections=SPARE_CONNECTIONS))
     keys = [SigningKey(bytes([number]) * 32) for number in range(3)]
     hosts = [Host(key=key, client=client, sink=lambda _event: None, codec=wire.CODEC) for key in keys]
     for host in hosts:

@@ -2,16 +2,12 @@
 
 import asyncio
 import gc
-import socket
 from contextlib import suppress
-from unittest import mock
 
-import aiohttp
 import pytest
 
 from p2p_labeldp.runtime.sockets.http import posting
 from p2p_labeldp.runtime.sockets.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS
-from p2p_labeldp.runtime.sockets.http.host_names import HostNames
 from p2p_labeldp.runtime.sockets.http.posting import Answer, Unreadable, post
 
 GOOD = b"HTTP/1.1 200 OK\r\nContent-Type: a/b\r\nContent-Length: 2\r\n\r\nhi"
@@ -109,35 +105,6 @@ async def test_without_limits_on_fields_long_headers_are_accepted(monkeypatch, l
 async def test_a_refused_connection_is_an_error_of_the_system():
     with pytest.raises(OSError, match=r"refused|\b111\b|Connect call failed"):
         await post("127.0.0.1", 1, "/", {}, b"", longest=1)
-
-
-@pytest.mark.parametrize("keep_alive", [False, True])
-@pytest.mark.parametrize(
-    ("addresses", "local_host", "detours"), [(1, None, 0), (2, None, 1), (1, "127.0.0.1", 1)], ids=str
-)
-async def test_aiohttp_makes_the_socket_only_if_it_must_choose_or_bind(keep_alive, addresses, local_host, detours):
-    """This also fails if a release of aiohttp no longer calls the method that our connector replaces."""
-
-    async def serve(reader, writer):
-        await reader.readuntil(b"\r\n\r\n")
-        writer.write(GOOD)
-        writer.close()
-
-    found = [(socket.AF_INET, "127.0.0.1")] * addresses
-    eyeballs = aiohttp.connector.aiohappyeyeballs
-    names = HostNames()
-    with (
-        mock.patch("p2p_labeldp.runtime.sockets.http.host_names._resolve_blocking", return_value=found),
-        mock.patch.object(eyeballs, "start_connection", wraps=eyeballs.start_connection) as detour,
-    ):
-        async with (
-            await asyncio.start_server(serve, "127.0.0.1", 0) as server,
-            posting.open_session(keep_alive=keep_alive, local_host=local_host, resolver=names) as session,
-        ):
-            port = server.sockets[0].getsockname()[1]
-            answer = await post("peers-0", port, "/", {}, b"", longest=LONGEST, session=session)
-    await names.close()
-    assert (answer.body, detour.call_count) == (b"hi", detours)
 
 
 async def test_a_cancelled_request_leaves_no_error_for_the_event_loop():

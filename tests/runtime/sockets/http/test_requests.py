@@ -19,7 +19,7 @@ from p2p_labeldp.errors import (
     RosterMismatch,
 )
 from p2p_labeldp.runtime.sockets import http
-from p2p_labeldp.runtime.sockets.http import HttpServer
+from p2p_labeldp.runtime.sockets.http import ClientLimits, HttpServer
 
 
 async def test_a_request_reaches_the_handler_with_its_sender_and_the_reply_comes_back():
@@ -37,7 +37,7 @@ async def test_a_request_reaches_the_handler_with_its_sender_and_the_reply_comes
 
 
 async def test_simultaneous_requests_get_their_own_responses():
-    async with listening() as (_, ben), client(max_connections=5) as c:
+    async with listening() as (_, ben), client(ClientLimits(max_connections=5)) as c:
         bodies = [b"%d" % i for i in range(40)]
         assert await asyncio.gather(*(c.post(ADA, ben, body, timeout=60) for body in bodies)) == [
             b[::-1] for b in bodies
