@@ -106,6 +106,7 @@ COMMANDS = tuple(_SUMMARIES)
 """Names of all commands."""
 _BEYOND_A_PEER = {
     **{name: name for name in ("scipy", "networkx", "jinja2", "joblib", "matplotlib", "pooch", "requests", "rich")},
+    "psutil": "psutil",
     "sklearn": "scikit-learn",
     "python_calamine": "python-calamine",
     "yaml": "PyYAML",
