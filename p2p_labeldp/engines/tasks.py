@@ -151,7 +151,8 @@ def _as_completed(distributed: Any, client: Any, futures: Iterator[Any]) -> Iter
 def _on_worker(version: str, python: str, work: bytes, item: bytes) -> tuple[str, str, bytes]:
     """Returns a worker's versions of this package and of Python, and the result of the task if both are right.
 
-    This function travels as text, and the task as bytes. So the scheduler does not need this package.
+    This function travels as text, and the task as bytes. So the scheduler does not need this package. Each task makes
+    the comparison, because Dask's ``get_versions`` would miss a worker that joins later.
     """
     import importlib
     import pickle
