@@ -18,6 +18,7 @@ from typing import Any
 
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.reports import fonts
+from p2p_labeldp.user_io import durable_files
 from p2p_labeldp.user_io.hidden_warnings import hiding
 from p2p_labeldp.user_io.wording import printable
 
@@ -190,12 +191,8 @@ def save(figure: Any, path: Path, *, without: str | None = None) -> list[Path]:
     with default_style(STYLE), _laid_out_once(figure):
         for kind in (kind for kind in FORMATS if kind != without):
             target = path.with_suffix(f".{kind}")
-            partial = target.with_name(f".{target.name}.partial")
-            try:
+            with durable_files.replacing(target) as partial:
                 figure.savefig(partial, format=kind, dpi=DPI, metadata=_WITHOUT_DATE[kind])
-                partial.replace(target)
-            finally:
-                partial.unlink(missing_ok=True)
             written.append(target)
     return written
 

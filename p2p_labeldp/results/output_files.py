@@ -5,10 +5,11 @@ Both have saved their finished work before, so a failure costs nothing but the f
 
 import errno
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 
 from p2p_labeldp.results.spreadsheet_text import as_csv
+from p2p_labeldp.user_io import durable_files
 
 _NO_SPACE = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
@@ -24,14 +25,8 @@ def write(file: Path, text: str) -> None:
     Raises:
         OSError: Its text has the file, the cause and the remedy.
     """
-    partial = file.with_name(f".{file.name}.partial")
-    try:
-        with explaining_failure(file):
-            partial.write_bytes(text.encode(errors="replace"))  # a file name in the text need not be valid Unicode
-            partial.replace(file)
-    finally:
-        with suppress(OSError):
-            partial.unlink()
+    with explaining_failure(file), durable_files.replacing(file) as partial:
+        partial.write_bytes(text.encode(errors="replace"))  # a file name in the text need not be valid Unicode
 
 
 @contextmanager

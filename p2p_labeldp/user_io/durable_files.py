@@ -8,7 +8,8 @@ import struct
 import sys
 import tempfile
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 if sys.platform == "win32":
@@ -91,6 +92,22 @@ def replace(path: Path, content: bytes) -> None:
         sync_name(path)
     except OSError as exc:
         raise OSError(f"{str(path)!r} can't be written: {exc.strerror}") from exc
+
+
+@contextmanager
+def replacing(path: Path) -> Iterator[Path]:
+    """Yields a new name beside ``path``. The file written there replaces ``path``, unless the block fails.
+
+    It is for results that can be made again. Unlike ``replace``, it does not sync, and leaves the permissions to the
+    block.
+    """
+    partial = path.with_name(f".{path.name}.{os.urandom(4).hex()}.partial")
+    try:
+        yield partial
+        partial.replace(path)
+    finally:
+        with suppress(OSError):
+            partial.unlink()
 
 
 def create(path: Path, content: bytes) -> None:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.user_io import user_paths
+from p2p_labeldp.user_io import durable_files, user_paths
 
 _PAGE_START = b"<!DOCTYPE html>"
 _PAGE_POLICY = b"""content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">"""
@@ -88,13 +88,8 @@ def write(file: str, content: bytes, *, mode: int, field: str, kind: NewFileKind
         if kind is not PAGE or not os.path.lexists(file):
             _create(Path(file), content, mode)
             return
-        page = Path(file).resolve()  # a link to the page stays a link
-        partial = page.with_name(f".{page.name}.{os.urandom(4).hex()}.partial")
-        _create(partial, content, mode)
-        try:
-            partial.replace(page)
-        finally:
-            partial.unlink(missing_ok=True)
+        with durable_files.replacing(Path(file).resolve()) as partial:  # a link to the page stays a link
+            _create(partial, content, mode)
 
 
 def _create(file: Path, content: bytes, mode: int) -> None:
