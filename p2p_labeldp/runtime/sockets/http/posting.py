@@ -2,9 +2,7 @@
 
 import asyncio
 import base64
-import socket
 import ssl
-import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
@@ -21,8 +19,6 @@ from p2p_labeldp.runtime.sockets.http.conventions import MAX_FIELD_BYTES, MAX_FI
 
 CACHED_URLS = 1 << 12
 IDLE_SECONDS = 2.0  # how long an unused connection stays open; much less than the server's timeout
-
-_IP_BIND_ADDRESS_NO_PORT = 24  # Linux; a Python that was built against old headers lacks the name
 
 
 class Unreadable(RemoteProtocolError):
@@ -43,28 +39,7 @@ class _HttpRequest(aiohttp.ClientRequest):
         """Adds no Accept, Accept-Encoding or User-Agent. aiohttp's own option for that copies each header twice."""
 
 
-class _Connector(aiohttp.TCPConnector):
-    """Lets the event loop open a plain connection by itself, if there is only one address to try.
-
-    aiohttp would create a socket, race it against those for other addresses (Happy Eyeballs), and then hand it to the
-    loop. That detour is a twentieth of the CPU time of a request, and every request to a peer has a new connection.
-    The method is private to aiohttp, so a call in any other form than today's is left to aiohttp.
-    """
-
-    async def _wrap_create_connection(self, *arguments: Any, **options: Any) -> tuple[asyncio.Transport, Any]:
-        addresses = options.get("addr_infos", ())
-        request = options.get("req")
-        is_plain = not options.get("ssl") and not getattr(self, "_local_addr_infos", True)
-        if request is None or len(arguments) != 1 or len(addresses) != 1 or not is_plain:
-            return await super()._wrap_create_connection(*arguments, **options)
-        host, port = addresses[0][4][:2]
-        try:
-            return await asyncio.get_running_loop().create_connection(arguments[0], host, port)
-        except OSError as error:
-            raise options.get("client_error", aiohttp.ClientConnectorError)(request.connection_key, error) from error
-
-
-class _AbortingConnector(_Connector):
+class _AbortingConnector(aiohttp.TCPConnector):
     """Ends each connection with its request, and does not wait for the server's part in closing it.
 
     A graceful TLS shutdown waits for the server's ``close_notify``, and only then does the event loop close the socket.
@@ -81,7 +56,6 @@ class _AbortingConnector(_Connector):
 
 def open_session(
     *,
-    local_host: str | None = None,
     keep_alive: bool = False,
     idle_seconds: float = IDLE_SECONDS,
     resolver: AbstractResolver | None = None,
@@ -91,20 +65,17 @@ def open_session(
     The session has no timeout and no limit on connections: the caller enforces both.
 
     Args:
-        local_host: Address to connect from. By default the system chooses it.
         keep_alive: Whether a connection stays open for the next request. By default it closes after the response.
         idle_seconds: How long such a connection stays open without a request.
         resolver: Looks up host names. By default each request asks the system.
     """
-    connector_class = _Connector if keep_alive else _AbortingConnector
+    connector_class = aiohttp.TCPConnector if keep_alive else _AbortingConnector
     connector = connector_class(
         limit=0,
         force_close=not keep_alive,
         keepalive_timeout=idle_seconds if keep_alive else None,
         use_dns_cache=False,
         resolver=resolver,
-        local_addr=None if local_host is None else (local_host, 0),
-        socket_factory=None if local_host is None else _bindable_socket,
     )
     return aiohttp.ClientSession(
         connector=connector,
@@ -127,7 +98,6 @@ async def post(
     body: bytes,
     *,
     longest: int,
-    local_host: str | None = None,
     tls: ssl.SSLContext | None = None,
     session: aiohttp.ClientSession | None = None,
     proxy: str | None = None,
@@ -138,14 +108,14 @@ async def post(
 
     ``path`` is printable ASCII without spaces. ``fields`` includes ``host``; the length of the body is added here.
     ``longest`` is the most bytes of the response's body. Without a ``session`` of ``open_session``, one is made for
-    this request, which connects from ``local_host``. ``tls`` and ``proxy`` are those of ``HttpClient``.
+    this request. ``tls`` and ``proxy`` are those of ``HttpClient``.
 
     Raises:
         Unreadable: There was no response, or one that is not accepted.
         OSError: The connection failed.
     """
     if session is None:
-        async with open_session(local_host=local_host) as own:
+        async with open_session() as own:
             return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own, proxy=proxy)
     url = _url("http" if tls is None else "https", host, port, path)
     via, login = (None, {}) if proxy is None else _split_credentials(proxy)
@@ -206,14 +176,3 @@ async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
 def _url(scheme: str, host: str, port: int, path: str) -> URL:
     # With ``encoded``, yarl takes the host as it is, so an IPv6 address needs its brackets here.
     return URL.build(scheme=scheme, host=bracket_ipv6(host), port=port, path=path, encoded=True)
-
-
-def _bindable_socket(info: Any) -> socket.socket:
-    """Creates a socket that gets its port when it connects, not when it is bound to an address.
-
-    So two connections from one address can have the same port if they have different destinations.
-    """
-    sock = socket.socket(*info[:3])
-    if sys.platform == "linux":
-        sock.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
-    return sock
