@@ -63,7 +63,7 @@ def figures(model: Any, trial: Trial) -> Floats:
 
 def measure(estimator: Any, mechanism: str, trial: Trial, seed: int) -> Floats:
     """Returns a row for each figure and one for the time, shape (6, 2)."""
-    model = LabelDPClassifier(estimator, mechanism=mechanism, random_state=seed)
+    model = LabelDPClassifier(estimator, mechanism=mechanism, tolerated_loss=0, random_state=seed)
     start = time.process_time()
     model.fit(trial.features, trial.labels)
     fitted = time.process_time()

@@ -79,7 +79,9 @@ def main() -> None:
     print(f"A constant has the log loss {log_loss(new.labels, np.full(len(new.labels), table.labels.mean())):.4f}.")
     print(f"{'mechanism':10} {'model':17} {'as it is':>13} {'shortcut':>13} {'curve':>13}    AUC")
     for mechanism in ("resampling", "uniform_rr"):
-        released = release_labels(table.features, table.labels, mechanism=mechanism, groups=groups, seed=given.seed)
+        released = release_labels(
+            table.features, table.labels, mechanism=mechanism, groups=groups, tolerated_loss=0, seed=given.seed
+        )
         for name, model in MODELS.items():
             ways = probabilities(model, features_for(model, table), released, features_for(model, new))
             cells = [f"{new.labels.sum() / risks.sum():6.2f} {log_loss(new.labels, risks):.4f}" for risks in ways]

@@ -197,8 +197,6 @@ def test_the_classifier_takes_the_settings_of_its_release():
         for arguments in ({"flip": 0.2}, {"flip_probability": 0.2}, {"adversary": "malicious", "tolerated_loss": 0.2}):
             model = LabelDPClassifier(random_state=1, **arguments).fit(X, Y)
             assert (model.labels_.tolist(), model.flip_probability_.tolist()) == released(**arguments) != released()
-    with pytest.warns(UserWarning, match="^epsilon has no effect beside a flip probability, which gives"):
-        LabelDPClassifier(flip=0.001).fit(X, Y)
     with pytest.raises(ConfigurationError, match=r"^flip: given together with epsilon"):
         LabelDPClassifier(epsilon=0.5, flip=0.2).fit(X, Y)
 

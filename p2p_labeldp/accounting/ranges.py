@@ -1,5 +1,6 @@
 """Range checks for the accountants. Each returns the value, or raises an error with the field and its range."""
 
+from p2p_labeldp.defaults import MAX_ACCOUNTED_SIZE
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 
@@ -10,6 +11,16 @@ LEAST_FLIP = 1e-300
 def check_count(value: int, field: str, least: int = 1) -> int:
     """Returns ``value`` if it is an integer of at least ``least``."""
     return check_integer(value, field, least=least)
+
+
+def check_size(size: int) -> int:
+    """Returns the size of a cluster if it is from 1 to ``MAX_ACCOUNTED_SIZE``, so that accounting takes seconds."""
+    return check_integer(size, "cluster_size", least=1, most=MAX_ACCOUNTED_SIZE)
+
+
+def check_colluders(colluders: int, size: int) -> int:
+    """Returns ``colluders`` if it is from 0 to ``size`` - 1, so that a member remains to be protected."""
+    return check_integer(colluders, "colluders", least=0, most=size - 1)
 
 
 def check_epsilon(epsilon: float, field: str = "epsilon") -> float:
@@ -41,3 +52,12 @@ def check_flip(flip_probability: float, num_classes: int = 2) -> float:
     """
     flip = check_flip_probability(flip_probability, num_classes)
     return flip if flip >= LEAST_FLIP else 0.0
+
+
+def check_given_flip(flip_probability: float, num_classes: int = 2) -> float:
+    """Like ``check_flip``, for a value that a user asks about. It is refused where that would round it to 0."""
+    if check_flip(flip_probability, num_classes) != flip_probability:
+        raise ConfigurationError(
+            f"{flip_probability} given; it must be 0 or at least {LEAST_FLIP}", field="flip_probability"
+        )
+    return float(flip_probability)

@@ -18,7 +18,7 @@ class Rule(StrEnum):
     - ``malicious``: the members agree on one pool, and hide their requests in cover traffic, so that the learner need
       not follow the protocol. This is the default of real rounds.
     - ``curious``: the members agree on one pool, and trust the learner to follow the protocol.
-    - ``all_answer``: no member is ever missing. This is true of ``release_labels``, but no real round can promise it.
+    - ``all_answer``: no member is ever missing. No real round can promise that.
 
     Two more rules describe rounds that are stored in saved runs and accounts. Nothing new can be planned or released
     under them.

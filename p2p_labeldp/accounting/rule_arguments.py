@@ -1,8 +1,7 @@
 """Finds the ``Rule`` that the arguments ``rule``, ``adversary`` and ``tolerated_loss`` describe.
 
-The functions and the commands both use this module, so that they give the same numbers for the same request. A request
-that names no rule is about a cluster in which all members answer. With a tolerated loss, members can be missing, and
-the rule is that of a local run, ``curious``.
+A request that names no rule is about a cluster in which all members answer. With a tolerated loss, members can be
+missing, and the rule is that of a local run, ``curious``.
 """
 
 from p2p_labeldp.accounting.rule import Rule
@@ -28,7 +27,7 @@ def resolve_rule_and_loss(
         named = Rule.of(adversary)
     else:
         named = Rule.ALL_ANSWER if tolerated_loss is None else Rule.CURIOUS
-    return named, _resolve_tolerated_loss(named, tolerated_loss)
+    return named, tolerated_loss_under(named, tolerated_loss)
 
 
 def check_current(rule: Rule) -> Rule:
@@ -40,7 +39,7 @@ def check_current(rule: Rule) -> Rule:
     return rule
 
 
-def _resolve_tolerated_loss(rule: Rule, tolerated_loss: float | None) -> float | None:
+def tolerated_loss_under(rule: Rule, tolerated_loss: float | None) -> float | None:
     """Returns ``tolerated_loss`` if it is given, otherwise the default of a round of this rule; None if all answer."""
     if rule is Rule.ALL_ANSWER:
         if tolerated_loss:

@@ -10,16 +10,50 @@ from p2p_labeldp.accounting.bisection import smallest_integer
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.five_digits import number, step_of
-from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target, usual_delta
+from p2p_labeldp.accounting.ranges import (
+    check_colluders,
+    check_count,
+    check_delta,
+    check_given_flip,
+    check_target,
+    usual_delta,
+)
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
 
 LEARNER = "learner"
 LOCAL = "local"
 COALITION = "coalition"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Targets:
+    """The largest epsilons that a plan may have, one for each adversary.
+
+    Args:
+        epsilon: Against the learner alone.
+        delta: Delta for ``epsilon`` and ``colluder_epsilon``. Default: 1/s^2.
+        local_epsilon: Against the learner with all other members. Default: no such target.
+        colluders: Number of members that help the learner.
+        colluder_epsilon: Against the learner and the colluders, if there are any. Default: ``epsilon``.
+    """
+
+    epsilon: float
+    delta: float | None = None
+    local_epsilon: float | None = None
+    colluders: int = 0
+    colluder_epsilon: float | None = None
+
+    def __post_init__(self) -> None:
+        check_target(self.epsilon)
+        if self.delta is not None:
+            check_delta(self.delta)
+        if self.local_epsilon is not None:
+            check_target(self.local_epsilon, "local_epsilon")
+        if self.colluder_epsilon is not None:
+            check_target(self.colluder_epsilon, "colluder_epsilon")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,37 +80,20 @@ class Plan:
 
 
 def plan(
-    *,
-    cluster_size: int,
-    target_epsilon: float,
-    delta: float | None = None,
-    local_target: float | None = None,
-    colluders: int = 0,
-    coalition_target: float | None = None,
-    tolerated_loss: float | None = None,
-    num_classes: int = 2,
-    adversary: str | None = None,
-    rule: str | None = None,
+    targets: Targets, *, cluster_size: int, num_classes: int = 2, rule: Rule, tolerated_loss: float | None = None
 ) -> Plan:
     """Returns the plan with the smallest flip probability that meets every target.
 
-    Args:
-        target_epsilon: Largest allowed epsilon against the learner alone.
-        delta: Delta for ``target_epsilon`` and ``coalition_target``. Default: 1/s^2.
-        local_target: Optional target against the learner with all other members.
-        coalition_target: Largest allowed epsilon against the learner and the colluders, if there are any. Default:
-            ``target_epsilon``.
-        tolerated_loss: Fraction of members that may fail to answer. Default: that of the rule.
-        adversary: ``curious`` or ``malicious``, in place of the rule of that name.
-        rule: The ``Rule`` of the round. Default: ``all_answer``, or ``curious`` with a tolerated loss.
+    ``rule`` and ``tolerated_loss`` are as ``resolve_rule_and_loss`` returns them, so the loss is None if all answer.
 
     Raises:
         ClusterTooSmall: The cluster has only one member, and no delta is given.
     """
+    assert (tolerated_loss is None) == (rule is Rule.ALL_ANSWER)
     size = check_count(cluster_size, "cluster_size")
-    target = check_target(target_epsilon)
-    target_delta = planning.roster_delta(size) if delta is None else check_delta(delta)
-    rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
+    target = float(targets.epsilon)
+    target_delta = planning.roster_delta(size) if targets.delta is None else float(targets.delta)
+    colluders = check_colluders(targets.colluders, size)
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
     classes = check_classes(num_classes)
     if holding is None and classes > 2:  # the bound for several classes is that of a roster which tolerates no loss
@@ -89,12 +106,11 @@ def plan(
         flips = {LEARNER: roster.flip_probability}
     else:
         flips = {LEARNER: planner.flip_for(0, target)}
-    with_colluders = target if coalition_target is None else check_target(coalition_target, "coalition_target")
-    if check_count(colluders, "colluders", least=0):
+    with_colluders = float(targets.colluder_epsilon or target)
+    if colluders:
         flips[COALITION] = planner.flip_for(colluders, with_colluders)
-    if local_target is not None:
-        local_limit = check_target(local_target, "local_target")
-        flips[LOCAL] = planning.flip_for_local_epsilon(local_limit, num_classes)
+    if targets.local_epsilon is not None:
+        flips[LOCAL] = planning.flip_for_local_epsilon(targets.local_epsilon, num_classes)
     binding = max(flips, key=lambda name: flips[name])
     flip = flips[binding]
     return Plan(
@@ -159,6 +175,19 @@ class _Planner:
         return Coalition(cluster_size=self.size, colluders=colluders, flip_probability=flip)
 
 
+def plan_of_flip(flip_probability: float, *, cluster_size: int, delta: float | None = None) -> Plan:
+    """Returns the guarantees of the cluster that ``least_size`` has found for these arguments."""
+    at = planning.roster_delta(cluster_size) if delta is None else delta
+    return Plan(
+        flip_probability=flip_probability,
+        epsilon=cluster.epsilon(cluster_size=cluster_size, flip_probability=flip_probability, delta=at),
+        delta=at,
+        local_epsilon=local_epsilon(flip_probability),
+        binding=LEARNER,
+        holding_minimum=None,
+    )
+
+
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
     """Returns a cluster size that meets the target against the learner, while one member fewer does not.
 
@@ -176,7 +205,7 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
     Raises:
         ConfigurationError: Not even ``most`` members meet the target.
     """
-    f = check_flip(flip_probability)
+    f = check_given_flip(flip_probability)
     target = check_target(target_epsilon)
     fixed = None if delta is None else check_delta(delta)
 

@@ -13,7 +13,7 @@ Clusters are disjoint, and a label is in one of them: several clusters cost the 
 
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 from p2p_labeldp.accounting import cluster, coalition, multiclass, repeated_rounds, shuffle
@@ -22,9 +22,8 @@ from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import is_exact
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, roster_delta, roster_epsilon, roster_fits
+from p2p_labeldp.accounting.planning import RosterPlan, roster_delta, roster_epsilon, roster_fits
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip
-from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.mechanisms.kinds import MethodCode
@@ -36,71 +35,78 @@ LOCAL_METHOD = "local: randomized response"
 MATES_METHOD = "encryption: boxes only the learner opens"
 
 
-def views(
-    *,
-    cluster_size: int,
-    flip_probability: float,
-    delta: float | None = None,
-    colluders: Sequence[int] = (1,),
-    exchange: str = RESAMPLE,
-    num_classes: int = 2,
-    reports: int | None = None,
-    rounds: int = 1,
-    fresh: bool = False,
-    tolerated_loss: float | None = None,
-    adversary: str | None = None,
-    rule: str | None = None,
-) -> list[Guarantee]:
-    """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FullCluster:
+    """A cluster in which all members answer, and what it reports. If members can be missing, it is a ``RosterPlan``.
 
-    ``roster_views`` has the guarantees of a roster that is already planned.
+    Args:
+        exchange: ``resample``, or ``permute`` (a trusted shuffler).
+        rounds: Number of rounds, R.
+        fresh: Whether each round draws new flips.
+
+    Raises:
+        UnsupportedComposition: No accountant covers this combination of arguments.
+    """
+
+    cluster_size: int
+    flip_probability: float
+    num_classes: int = 2
+    exchange: str = RESAMPLE
+    reports: int | None = None
+    rounds: int = 1
+    fresh: bool = False
+
+    def __post_init__(self) -> None:
+        check_count(self.cluster_size, "cluster_size")
+        check_flip(self.flip_probability, self.num_classes)
+        if self.exchange not in (RESAMPLE, PERMUTE):
+            raise ConfigurationError(f"{self.exchange} given; it must be {RESAMPLE} or {PERMUTE}", field="exchange")
+        check_count(self.rounds, "rounds")
+        if self.reports is not None:
+            check_count(self.reports, "reports")
+        if self.exchange == PERMUTE and not self.is_one_report_each:
+            raise UnsupportedComposition(
+                "a permutation can be accounted for only with one report per member and without fresh flips"
+            )
+        if self.flips_again and self.num_classes > 2:
+            raise UnsupportedComposition("rounds with fresh flips can be accounted for only with two classes")
+
+    @property
+    def flips_again(self) -> bool:
+        """Whether a label is flipped more than once."""
+        return self.fresh and self.rounds > 1
+
+    @property
+    def is_one_report_each(self) -> bool:
+        """Whether each member reports once in a round, and no label is flipped again."""
+        return self.reports in (None, self.cluster_size) and not self.flips_again
+
+    @property
+    def reports_of_same_flips(self) -> int:
+        """Number of reports from one set of flipped labels. Rounds that reuse the flips count as one long round."""
+        return (self.reports or self.cluster_size) * (1 if self.fresh else self.rounds)
+
+
+def views(full: FullCluster, *, delta: float | None = None, colluders: Sequence[int] = (1,)) -> list[Guarantee]:
+    """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
 
     Args:
         delta: Delta against the learner and against each coalition. Default: 1/s^2 for the learner. A coalition's
             default is larger by (1-f) times the probability that a colluder selects the victim.
         colluders: Numbers t of colluding members, one for each ``learner+t``. Values of 0, or of s and more, are
             skipped.
-        exchange: ``resample``, or ``permute`` (a trusted shuffler).
-        rounds: Number of rounds, R.
-        fresh: Whether each round draws new flips.
-        tolerated_loss: Fraction of the members that may fail in a single round of resampling. Default: that of the
-            rule.
-        adversary: ``curious`` or ``malicious``, in place of the rule of that name.
-        rule: The ``Rule`` of the round. Default: ``all_answer``, or ``curious`` with a tolerated loss.
 
     Raises:
         ClusterTooSmall: The cluster has only one member, and no delta is given.
-        UnsupportedComposition: No accountant covers this combination of arguments.
+        UnsupportedComposition: No accountant covers colluders in this cluster.
     """
-    size = check_count(cluster_size, "cluster_size")
-    f = check_flip(flip_probability, num_classes)
-    if exchange not in (RESAMPLE, PERMUTE):
-        raise ConfigurationError(f"{exchange} given; it must be {RESAMPLE} or {PERMUTE}", field="exchange")
-    count = check_count(rounds, "rounds")
+    size = full.cluster_size
+    full = replace(full, flip_probability=check_flip(full.flip_probability, full.num_classes))
     learner_delta = roster_delta(size) if delta is None else check_delta(delta)
-    rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
-    if tolerated_loss is not None:
-        if exchange != RESAMPLE or reports not in (None, size) or count > 1:
-            raise UnsupportedComposition(
-                "a tolerated loss or an adversary describes one round of resampling with one report per member; leave"
-                " out exchange, reports and rounds, and add up several rounds with an Accountant"
-            )
-        holding = holding_minimum(size, tolerated_loss)
-        plan = RosterPlan(
-            size=size,
-            delta=learner_delta,
-            holding_minimum=holding,
-            flip_probability=f,
-            num_classes=num_classes,
-            rule=rule,
-        )
-        return roster_views(plan=plan, colluders=colluders, coalition_delta=delta)
-    local = local_epsilon(f, num_classes) * (count if fresh else 1)
-    release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
-    alone = release.learner(learner_delta)
-    coalitions = [
-        release.coalition(t, None if delta is None else learner_delta) for t in _coalition_sizes(colluders, size)
-    ]
+    local = local_epsilon(full.flip_probability, full.num_classes) * (full.rounds if full.fresh else 1)
+    alone = _against_learner(full, learner_delta)
+    coalition_delta = None if delta is None else learner_delta
+    coalitions = [_against_coalition(full, t, coalition_delta) for t in _coalition_sizes(colluders, size)]
     return all_views(alone, coalitions, local)
 
 
@@ -180,82 +186,61 @@ def worst_of_clusters(guarantees: Iterable[Guarantee]) -> Guarantee:
     )
 
 
-class _Release:
-    """The reports of one cluster, with their guarantees against the learner and against coalitions."""
-
-    def __init__(
-        self, size: int, flip: float, exchange: str, num_classes: int, reports: int | None, rounds: int, fresh: bool
-    ) -> None:
-        self.size = size
-        self.flip = flip
-        self.exchange = exchange
-        self.num_classes = num_classes
-        self.rounds = rounds
-        self.fresh = fresh
-
-        per_round = size if reports is None else check_count(reports, "reports")
-        self.reports = per_round if fresh else per_round * rounds  # rounds that reuse the flips count as one long round
-        self.each = per_round
-
-        if exchange == PERMUTE and (fresh or per_round != size):
-            raise UnsupportedComposition(
-                "a permutation can be accounted for only with one report per member and without fresh flips"
-            )
-        if fresh and num_classes > 2:
-            raise UnsupportedComposition("rounds with fresh flips can be accounted for only with two classes")
-
-    def learner(self, delta: float) -> Guarantee:
-        size = self.size
-        f = self.flip
-        code = self.kind
-        if self.num_classes > 2:
-            classes = Classes(cluster_size=size, num_classes=self.num_classes, flip_probability=f, reports=self.reports)
-            if self.exchange == PERMUTE:
-                epsilon = multiclass.shuffled_epsilon(classes, delta)
-                method = f"{code}: permutation"
-            else:
-                epsilon = multiclass.epsilon(classes, delta)
-                method = f"certified bound: resampling, {self.num_classes} classes"
-        elif self.exchange == PERMUTE:
-            epsilon = shuffle.epsilon(cluster_size=size, flip_probability=f, delta=delta)
+def _against_learner(full: FullCluster, delta: float) -> Guarantee:
+    size = full.cluster_size
+    f = full.flip_probability
+    reports = full.reports_of_same_flips
+    code = _method_code(full)
+    if full.num_classes > 2:
+        classes = Classes(cluster_size=size, num_classes=full.num_classes, flip_probability=f, reports=reports)
+        if full.exchange == PERMUTE:
+            epsilon = multiclass.shuffled_epsilon(classes, delta)
             method = f"{code}: permutation"
-        elif self.fresh:
-            epsilon = repeated_rounds.fresh_rounds_epsilon(
-                cluster_size=size, flip_probability=f, rounds=self.rounds, delta=delta, reports=self.each
-            )
-            code = "bound"
-            method = f"composition: {self.rounds} fresh rounds"
         else:
-            epsilon = cluster.epsilon(cluster_size=size, flip_probability=f, delta=delta, reports=self.reports)
-            method = f"{code}: resampling"
-        return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=method, method_code=code)
-
-    @property
-    def kind(self) -> MethodCode:
-        """``exact``, or ``bound`` for more than two classes and for a cluster that is too large for an exact value."""
-        reports = None if self.exchange == PERMUTE else self.reports
-        large = Cluster(pool=self.size, reports=reports, flip_probability=min(self.flip, 0.5))
-        return "exact" if self.num_classes == 2 and is_exact(large) else "bound"
-
-    def coalition(self, coalition_size: int, delta: float | None) -> Guarantee:
-        if self.fresh or self.each != self.size:
-            raise UnsupportedComposition(
-                "coalitions can be accounted for only with one report per member and without fresh flips"
-            )
-        view = f"learner+{coalition_size}"
-        if self.exchange == PERMUTE:  # members know their own flips; the shuffler hides the rest
-            rest = _Release(self.size - coalition_size, self.flip, PERMUTE, self.num_classes, None, 1, False)
-            return replace(rest.learner(roster_delta(self.size) if delta is None else delta), view=view)
-        group = Coalition(
-            cluster_size=self.size,
-            colluders=coalition_size,
-            flip_probability=self.flip,
-            rounds=self.rounds,
-            num_classes=self.num_classes,
+            epsilon = multiclass.epsilon(classes, delta)
+            method = f"certified bound: resampling, {full.num_classes} classes"
+    elif full.exchange == PERMUTE:
+        epsilon = shuffle.epsilon(cluster_size=size, flip_probability=f, delta=delta)
+        method = f"{code}: permutation"
+    elif full.flips_again:
+        epsilon = repeated_rounds.fresh_rounds_epsilon(
+            cluster_size=size, flip_probability=f, rounds=full.rounds, delta=delta, reports=reports
         )
-        if delta is None:
-            delta = min(group.hit * (1 - self.flip) + roster_delta(self.size), math.nextafter(1.0, 0.0))
-        code: MethodCode = "exact" if coalition.is_exact(group) else "bound"
-        epsilon = coalition.epsilon(group, delta)
-        method = f"{code}: coalition with query logs"
-        return Guarantee(view=view, epsilon=epsilon, delta=delta, method=method, method_code=code)
+        code = "bound"
+        method = f"composition: {full.rounds} fresh rounds"
+    else:
+        epsilon = cluster.epsilon(cluster_size=size, flip_probability=f, delta=delta, reports=reports)
+        method = f"{code}: resampling"
+    return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=method, method_code=code)
+
+
+def _method_code(full: FullCluster) -> MethodCode:
+    """``exact``, or ``bound`` for more than two classes and for a cluster that is too large for an exact value."""
+    reports = None if full.exchange == PERMUTE else full.reports_of_same_flips
+    large = Cluster(pool=full.cluster_size, reports=reports, flip_probability=min(full.flip_probability, 0.5))
+    return "exact" if full.num_classes == 2 and is_exact(large) else "bound"
+
+
+def _against_coalition(full: FullCluster, coalition_size: int, delta: float | None) -> Guarantee:
+    if not full.is_one_report_each:
+        raise UnsupportedComposition(
+            "coalitions can be accounted for only with one report per member and without fresh flips"
+        )
+    size = full.cluster_size
+    view = f"learner+{coalition_size}"
+    if full.exchange == PERMUTE:  # members know their own flips; the shuffler hides the rest
+        rest = replace(full, cluster_size=size - coalition_size, reports=None, rounds=1)
+        return replace(_against_learner(rest, roster_delta(size) if delta is None else delta), view=view)
+    group = Coalition(
+        cluster_size=size,
+        colluders=coalition_size,
+        flip_probability=full.flip_probability,
+        rounds=full.rounds,
+        num_classes=full.num_classes,
+    )
+    if delta is None:
+        delta = min(group.hit * (1 - full.flip_probability) + roster_delta(size), math.nextafter(1.0, 0.0))
+    code: MethodCode = "exact" if coalition.is_exact(group) else "bound"
+    epsilon = coalition.epsilon(group, delta)
+    method = f"{code}: coalition with query logs"
+    return Guarantee(view=view, epsilon=epsilon, delta=delta, method=method, method_code=code)

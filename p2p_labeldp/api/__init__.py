@@ -9,9 +9,10 @@
 - ``array_warnings``: the warnings of weak privacy
 - ``frames``: matches the rows of data frames, and converts those that a model is to score
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds
-  mistakes in the user's classifier before a label is released, and ``given_parameters`` which parameters were given
+  mistakes in the user's classifier before a label is released, and ``subclass_attributes`` those in a subclass
 - ``classifier_input``: checks the rows of that classifier; ``inner_scores`` reads the scores of the user's classifier,
   and ``true_probabilities`` calibrates them, also for the ``memorised_rows`` of its training
+- ``row_clusters``: the clusters that ``release_labels`` forms, which are those of a run
 - ``group_sizes``: what ``release_labels`` says about groups of one row, and groups that no real round accepts
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows``: how every model reads the rows that it is to score

@@ -163,8 +163,8 @@ class Accountant:
             flip = flip_probability
             if epsilon is not None:
                 flip = targets.plan(
+                    targets.Targets(epsilon=epsilon),
                     cluster_size=size,
-                    target_epsilon=epsilon,
                     num_classes=num_classes,
                     tolerated_loss=tolerated_loss,
                     rule=rule,

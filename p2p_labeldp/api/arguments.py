@@ -34,8 +34,6 @@ ARGUMENTS = {
     "mechanism.kind": "mechanism",
     "mechanism.tolerated_loss": "tolerated_loss",
     "target_epsilon": "epsilon",
-    "local_target": "local_epsilon",
-    "coalition_target": "colluder_epsilon",
 }
 """Name of the Python argument for each configuration key or internal parameter."""
 _NAMES = {

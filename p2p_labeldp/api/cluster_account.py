@@ -2,25 +2,35 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import partial
 from typing import Any, Literal
 
 from p2p_labeldp.accounting import one_delta, planning, views
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
+from p2p_labeldp.accounting.ranges import check_colluders, check_delta, check_given_flip, check_size
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
-from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.accounting.views import PERMUTE, RESAMPLE, FullCluster
 from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
-from p2p_labeldp.api.arguments import own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.common_arguments import one_value
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
+from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.tabular import Tabular
 
-DEFAULT_COALITION = (1,)
+# Up to these products of members and rounds, the guarantee against a colluder takes only seconds.
+_LARGE_CLUSTER = 20_000
+_LARGE_ROSTER = 1000  # if members may fail
+_LARGE_CLUSTER_OF_CLASSES = 100
+
+# Above these numbers, the accounting would take too much time or memory.
+_MAX_REPORTS = 10**8
+_MAX_SIZE_OF_CLASSES = 20_000
+_MAX_REPORTS_OF_CLASSES = 200_000
+_MAX_FRESH_ROUNDS = 10**6
 
 
 @fills_added_fields
@@ -94,7 +104,7 @@ def account(
     flip_probability: float | None = None,
     delta: float | None = None,
     num_classes: int = 2,
-    colluders: Sequence[int] = DEFAULT_COALITION,
+    colluders: Sequence[int] | None = None,
     exchange: Literal["resample", "permute"] = "resample",
     reports: int | None = None,
     rounds: int = 1,
@@ -106,13 +116,14 @@ def account(
     """Returns the epsilon and delta that a flip probability gives in one cluster, against every adversary.
 
     Args:
-        cluster_size: Number of members, s.
+        cluster_size: Number of members, s, up to 10 million, or 20,000 with more than two classes.
         flip: Probability that a member flips its label. It is required.
         flip_probability: Another name of ``flip``.
         delta: Delta for all adversaries. Default: 1/s^2 for the learner, and a larger value for each coalition.
         num_classes: Number of classes.
-        colluders: Numbers of colluding members, with one guarantee for each. Numbers too large for the cluster are left
-            out. Default: one member, unless several rounds draw new flips or ``reports`` differs from the cluster size.
+        colluders: Numbers of colluding members, each below s, with one guarantee for each. Default: one member, unless
+            no accountant covers that or it takes long: above 20,000 members, above 1,000 if members may fail, or above
+            100 with more than two classes.
         exchange: How flipped labels are mixed: ``resample`` (as peers do) or ``permute`` (by a trusted shuffler).
         reports: Reports of each round. Default: one from each member.
         rounds: Number of rounds.
@@ -138,45 +149,99 @@ def account(
         raise TypeError("account() missing 1 required keyword-only argument: 'flip' (or 'flip_probability')")
     rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
     warn_of_wasted_noise(tolerated_loss, rule.adversary)
-    anew = fresh and rounds > 1
-    if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
-        colluders = ()
-    guarantees_at = partial(
-        views.views,
-        cluster_size=cluster_size,
-        flip_probability=flip_probability,
+    full = FullCluster(
+        cluster_size=check_size(cluster_size),
+        flip_probability=check_given_flip(flip_probability, num_classes),
         num_classes=num_classes,
-        colluders=colluders,
         exchange=exchange,
         reports=reports,
         rounds=rounds,
         fresh=fresh,
-        tolerated_loss=tolerated_loss,
+    )
+    _check_affordable(full)
+    if colluders is None:
+        colluders = _default_colluders(full, rule)
+    else:
+        colluders = [check_colluders(count, cluster_size) for count in colluders]
+    learner_delta = planning.roster_delta(cluster_size) if delta is None else check_delta(delta)
+    roster = None if tolerated_loss is None else _roster_of(full, rule, tolerated_loss, learner_delta)
+
+    def guarantees_at(coalition_delta: float | None) -> list[Guarantee]:
+        if roster is None:
+            return views.views(full, delta=coalition_delta, colluders=colluders)
+        return views.roster_views(plan=roster, colluders=colluders, coalition_delta=coalition_delta)
+
+    guarantees = guarantees_at(None if delta is None else learner_delta)
+    has_larger_delta = any(guarantee.delta > learner_delta for guarantee in guarantees)
+    compared = one_delta.comparable(guarantees_at(learner_delta) if has_larger_delta else guarantees)
+    return AccountResult(
+        guarantees=tuple(guarantees), accountant=_recorded(full, roster), rule=rule, at_learner_delta=tuple(compared)
+    )
+
+
+def _check_affordable(full: FullCluster) -> None:
+    has_more_classes = full.num_classes > 2
+    if has_more_classes and full.cluster_size > _MAX_SIZE_OF_CLASSES:
+        raise ConfigurationError(
+            f"{full.cluster_size} given; it must be from 1 to {_MAX_SIZE_OF_CLASSES} with more than 2 classes",
+            field="cluster_size",
+        )
+    reports = full.reports_of_same_flips
+    most = _MAX_REPORTS_OF_CLASSES if has_more_classes else _MAX_REPORTS
+    if reports > most:
+        raise ConfigurationError(
+            f"{reports} given, counting all rounds that reuse the flipped labels; the maximum is {most}",
+            field="reports",
+        )
+
+
+def _default_colluders(full: FullCluster, rule: Rule) -> list[int]:
+    """Returns one colluder if that guarantee can be computed in seconds, and otherwise none."""
+    large = _LARGE_CLUSTER if full.num_classes == 2 else _LARGE_CLUSTER_OF_CLASSES
+    if rule.pool:
+        large = min(large, _LARGE_ROSTER)
+    is_quick = full.cluster_size * full.rounds <= large
+    return [1] if full.cluster_size > 1 and full.is_one_report_each and is_quick else []
+
+
+def _roster_of(full: FullCluster, rule: Rule, tolerated_loss: float, delta: float) -> planning.RosterPlan:
+    """Returns the same cluster in a round in which members may fail."""
+    if full.exchange != RESAMPLE or not full.is_one_report_each or full.rounds > 1:
+        raise UnsupportedComposition(
+            "a tolerated loss or an adversary describes one round of resampling with one report per member; leave"
+            " out exchange, reports and rounds, and add up several rounds with an Accountant"
+        )
+    return planning.RosterPlan(
+        size=full.cluster_size,
+        delta=delta,
+        holding_minimum=planning.holding_minimum(full.cluster_size, tolerated_loss),
+        flip_probability=full.flip_probability,
+        num_classes=full.num_classes,
         rule=rule,
     )
-    guarantees = guarantees_at(delta=delta)
-    learner_delta = guarantees[0].delta
-    has_larger_delta = any(guarantee.delta > learner_delta for guarantee in guarantees)
-    compared = one_delta.comparable(guarantees_at(delta=learner_delta) if has_larger_delta else guarantees)
-    if colluders is not DEFAULT_COALITION:
-        too_many = [count for count in colluders if count >= cluster_size]
-        if too_many:
-            reason = f"for {too_many[0]}, because a cluster of {cluster_size} has fewer other members"
-            warn_of_unused(reason, colluders=too_many)
-    holding = None if tolerated_loss is None else planning.holding_minimum(cluster_size, tolerated_loss)
+
+
+def _recorded(full: FullCluster, roster: planning.RosterPlan | None) -> Accountant:
+    """Returns an accountant with one release for each set of flipped labels."""
+    release_count = full.rounds if full.fresh else 1
+    if release_count > _MAX_FRESH_ROUNDS:
+        raise ConfigurationError(
+            f"{release_count} given; with fresh flips, the maximum is {_MAX_FRESH_ROUNDS}", field="rounds"
+        )
     members = Members(
-        size=cluster_size, flip_probability=flip_probability, holding_minimum=holding, adversary=rule.adversary
+        size=full.cluster_size,
+        flip_probability=full.flip_probability,
+        holding_minimum=None if roster is None else roster.holding_minimum,
+        adversary=None if roster is None else roster.rule.adversary,
     )
+    is_one_round = full.fresh or full.exchange == PERMUTE  # another permutation of the same flips adds nothing
     release = LabelRounds(
         clusters=(members,),
-        num_classes=num_classes,
-        rounds=1 if anew or exchange == PERMUTE else rounds,  # another permutation of the same flips adds nothing
-        exchange=exchange,
-        reports=None if reports == cluster_size else reports,
+        num_classes=full.num_classes,
+        rounds=1 if is_one_round else full.rounds,
+        exchange=full.exchange,
+        reports=None if full.reports == full.cluster_size else full.reports,
     )
     accountant = Accountant()
-    release_count = rounds if anew else 1
     accountant.record(*[release] * release_count)
-    return AccountResult(
-        guarantees=tuple(guarantees), accountant=accountant, rule=rule, at_learner_delta=tuple(compared)
-    )
+    return accountant

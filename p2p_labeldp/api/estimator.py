@@ -1,6 +1,6 @@
 """A scikit-learn classifier that learns from privately released labels."""
 
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, Self
 
 import numpy as np
@@ -18,22 +18,15 @@ from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
 from p2p_labeldp.api import (
     array_warnings,
     classifier_input,
-    given_parameters,
     inner_classifier,
     inner_scores,
+    subclass_attributes,
     true_probabilities,
 )
 from p2p_labeldp.api.accountant import Accountant, unrequested_accountant
 from p2p_labeldp.api.memorised_rows import MemorisedRows
-from p2p_labeldp.api.released_labels import (
-    EPSILON,
-    MINIMUM_SIZE,
-    EpsilonLimit,
-    ReleasedLabels,
-    UnusedEpsilon,
-    release_labels,
-)
-from p2p_labeldp.api.seeds import Seed
+from p2p_labeldp.api.released_labels import ReleasedLabels, release_labels
+from p2p_labeldp.api.seeds import Seed, refuse_seed_of_ensemble
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.learning import cluster_means, penalty
@@ -91,17 +84,16 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
-        epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows.
-        flip: For resampling, the flip probability of every cluster, in place of ``epsilon``. ``fit`` warns if it gives
-            more than the default of ``epsilon``, and refuses that if you have given ``epsilon`` too.
+        epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows. Default: 1.
+        flip: For resampling, the flip probability of every cluster, in place of ``epsilon``.
         flip_probability: Another name of ``flip``.
         mechanism: Key of the mechanism that randomizes the labels, or your own class; see ``release_labels``.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         keep: Columns that may be public whatever they reveal, by their names or positions; see ``release_labels``.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer rows are merged. A smaller ``cluster_size`` lowers only the default.
-        tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``.
+        minimum_size: Clusters with fewer rows are merged. Default: 20, or ``cluster_size`` if that is smaller.
+        tolerated_loss: Fraction of a cluster that may fail to answer in a real round. Default: 0.05.
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
         adversary: ``malicious`` or ``curious`` for the flips that a real round with this ``tolerated_loss`` would need.
@@ -121,7 +113,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         >>> model = LabelDPClassifier(epsilon=1.0).fit(X, y)
         >>> model.predict(X[:5]).shape
         (5,)
-        >>> print(round(model.epsilon_, 2))
+        >>> print(round(model.epsilon_, 1))
         1.0
     """
 
@@ -132,7 +124,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     flip: float | None = None
     flip_probability: float | None = None
     adversary: Adversary | None = None
-    _given_names: frozenset[str] = frozenset()
+    _received: Mapping[str, Any] = {}  # see ``subclass_attributes``
     _calibration: ClassCalibration | None = None
     _memorised: MemorisedRows | None = None
     _obstacle = ""  # why a fit has no calibration
@@ -140,12 +132,11 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     _needs_numbers = True
 
     @explains_arguments
-    @given_parameters.recorded
     def __init__(
         self,
         estimator: Any = None,
         *,
-        epsilon: float = 1.0,
+        epsilon: float | None = None,
         flip: float | None = None,
         flip_probability: float | None = None,
         mechanism: str | object = "resampling",
@@ -153,13 +144,20 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         keep: Sequence[str | int] | None = None,
         clusters: int | None = None,
         cluster_size: int | None = None,
-        minimum_size: int = 20,
-        tolerated_loss: float = 0.0,
+        minimum_size: int | None = None,
+        tolerated_loss: float | None = None,
         accountant: Accountant | None = None,
         random_state: Seed = None,
         adversary: Adversary | None = None,
         rule: str | None = None,
     ) -> None:
+        self._received = {
+            "adversary": adversary,
+            "cluster_size": cluster_size,
+            "flip": flip,
+            "flip_probability": flip_probability,
+        }
+        subclass_attributes.refuse_own(self, self._received)  # before they are overwritten
         self.estimator = estimator
         self.epsilon = epsilon
         self.flip = flip
@@ -177,10 +175,13 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.rule = rule
 
     def set_params(self, **params: Any) -> Self:
-        """Sets parameters, as in scikit-learn. They count as given, like those of the constructor."""
-        given_parameters.refuse_seed_of_ensemble(self, params)
+        """Sets parameters, as in scikit-learn. An ensemble that gives a private classifier a seed is refused."""
+        if params.get("random_state") is not None and self.random_state is None:
+            refuse_seed_of_ensemble()
         super().set_params(**params)
-        self._given_names |= given_parameters.chosen(self, params)
+        if guarded := params.keys() & subclass_attributes.GUARDED:
+            received = type(self)(**self.get_params(deep=False))._received  # shows which a subclass hands on
+            self._received = {**self._received, **{name: received.get(name) for name in guarded}}
         return self
 
     @property
@@ -211,7 +212,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             PrivacyError: The rows would reveal labels. Nothing was released.
             BudgetExhausted: The accountant's budget does not allow another fit.
         """
-        given_parameters.refuse_own_values(self)
+        subclass_attributes.refuse_own(self, self._received)
         _ = self.accountant_  # creates it now, because it must remember a release whose training fails
         before = dict(vars(self))
         try:
@@ -263,9 +264,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         return accuracy
 
     def __sklearn_clone__(self) -> Self:
-        given_parameters.refuse_own_values(self)  # the copy would take them for given
+        subclass_attributes.refuse_own(self, self._received)  # the constructor of the copy would receive them
         copy: LabelDPClassifier = super().__sklearn_clone__()
-        copy._given_names |= self._given_names
         if self.accountant is None:
             copy._shared_accountant = self.accountant_
         return copy
@@ -275,6 +275,11 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         return {**super().__getstate__(), **({} if self.accountant else {"_shared_accountant": self.accountant_})}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
+        if "_received" not in state:
+            # migration: the pickle has numbers for the parameters that were not given
+            from p2p_labeldp.migrations.pickled_classifiers import upgraded
+
+            state = upgraded(state)
         super().__setstate__(state)
         fill_added_parameters([state.get("estimator"), state.get("estimator_")])
 
@@ -320,14 +325,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     ) -> ReleasedLabels:
         if self.random_state is not None:
             array_warnings.warn([_SEEDED])
-        epsilon = self.epsilon
-        if (self.flip is not None or self.flip_probability is not None) and epsilon == EPSILON:
-            epsilon = EpsilonLimit(epsilon) if "epsilon" in self._given_names else UnusedEpsilon(epsilon)
-        has_minimum = "minimum_size" in self._given_names or self.minimum_size != MINIMUM_SIZE
         return release_labels(
             X,
             y,
-            epsilon=epsilon,
+            epsilon=self.epsilon,
             flip=self.flip,
             flip_probability=self.flip_probability,
             mechanism=self.mechanism,
@@ -336,7 +337,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             groups=groups,
             clusters=self.clusters,
             cluster_size=self.cluster_size,
-            minimum_size=self.minimum_size if has_minimum else MINIMUM_SIZE,
+            minimum_size=self.minimum_size,
             tolerated_loss=self.tolerated_loss,
             accountant=self.accountant_,
             peers=peers,

@@ -16,14 +16,13 @@ from p2p_labeldp.protocol.roster import MAX_CERTIFIABLE_SIZE
 from p2p_labeldp.user_io.wording import counted
 
 
-def refuse_single_rows(sizes: Ids, names: npt.NDArray[Any] | None) -> None:
-    """Raises ``ClusterTooSmall`` if a cluster has one row, because its delta would be 1."""
+def refuse_single_rows(sizes: Ids, names: npt.NDArray[Any]) -> None:
+    """Raises ``ClusterTooSmall`` if a group has one row, because its delta would be 1."""
     is_single = sizes == 1
     if is_single.any():
-        remedy = "give a minimum_size of 2 or more" if names is None else "join small groups, or leave their rows out"
         raise ClusterTooSmall(
             f"a cluster of 1 cannot hide whose label is reported, and there is only one row in"
-            f" {_counted(is_single, names)}; {remedy}"
+            f" {_counted(is_single, names)}; join small groups, or leave their rows out"
         )
 
 

@@ -4,6 +4,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from p2p_labeldp.accounting import targets
+from p2p_labeldp.accounting.ranges import check_size
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
@@ -61,7 +62,7 @@ def plan(
     """Returns the smallest flip probability at which a cluster meets your targets for epsilon.
 
     Args:
-        cluster_size: Number of members, s.
+        cluster_size: Number of members, s, up to 10 million.
         epsilon: Target against the learner alone, at ``delta``.
         delta: Delta at which the targets must hold. Default: 1/s^2.
         num_classes: Number of classes; for more than two the flip probability follows from an upper bound.
@@ -86,16 +87,15 @@ def plan(
     """
     rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
     warn_of_wasted_noise(tolerated_loss, rule.adversary)
-    planned = targets.plan(
-        cluster_size=cluster_size,
-        target_epsilon=epsilon,
+    wanted = targets.Targets(
+        epsilon=epsilon,
         delta=delta,
-        num_classes=num_classes,
-        local_target=local_epsilon,
+        local_epsilon=local_epsilon,
         colluders=colluders,
-        coalition_target=colluder_epsilon,
-        tolerated_loss=tolerated_loss,
-        rule=rule,
+        colluder_epsilon=colluder_epsilon,
+    )
+    planned = targets.plan(
+        wanted, cluster_size=check_size(cluster_size), num_classes=num_classes, rule=rule, tolerated_loss=tolerated_loss
     )
     if not colluders:
         warn_of_unused("without colluders; give their number", colluder_epsilon=colluder_epsilon)

@@ -1,7 +1,7 @@
 """Releases the labels of a data set once, for any number of models.
 
 Every row is a peer. The rows of a cluster exchange flipped labels on the population engine, as deployed peers do in a
-round in which all of them answer.
+round in which all of them answer. The clusters and the flips are those of ``simulate``.
 """
 
 import reprlib
@@ -19,32 +19,29 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.peer_ids import check_peers
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, MaskedSums, PureRelease
-from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
+from p2p_labeldp.accounting.ranges import check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
-from p2p_labeldp.api import array_warnings, class_values, group_sizes, public_columns, release_checks
+from p2p_labeldp.api import array_warnings, class_values, group_sizes, public_columns, release_checks, row_clusters
 from p2p_labeldp.api.accountant import Accountant, about_known_seed, distinct_clusters
-from p2p_labeldp.api.arguments import Default, DefaultShare, is_given, own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
 from p2p_labeldp.api.frames import check_row_order
 from p2p_labeldp.api.groups import BESIDE_GROUPS, check_given_minimum
 from p2p_labeldp.api.seeds import Seed, seed_of
-from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, check_minimum, check_one_of
 from p2p_labeldp.config.conflicts import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
-from p2p_labeldp.data import kmeans_clusters, sized_clusters
-from p2p_labeldp.data.copies import Division
 from p2p_labeldp.data.labels import MAX_CLASSES, RATINGS_RECIPE
 from p2p_labeldp.data.user_tables import vector_advice
+from p2p_labeldp.defaults import LOSS_IF_ALL_STAY
 from p2p_labeldp.engines import population
-from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import PUBLIC_SEED, central_release, early_warnings, mixed_columns
-from p2p_labeldp.experiment.suggested_clusters import count_for
-from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy
-from p2p_labeldp.mechanisms.kinds import RESAMPLING, Kind
+from p2p_labeldp.experiment import central_release, early_warnings, mixed_columns
+from p2p_labeldp.mechanisms import kinds, no_privacy
+from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.results import epsilon_scale, mechanism_guarantees
@@ -55,17 +52,7 @@ from p2p_labeldp.user_io.unknown_arguments import explains_fields
 
 type Ids = npt.NDArray[np.int64]
 type Floats = npt.NDArray[np.float64]
-MINIMUM_SIZE = Default(USUAL_MINIMUM_SIZE)
-EPSILON = DefaultShare(1.0)
 MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
-
-
-class UnusedEpsilon(DefaultShare):
-    """The classifier's default epsilon beside a flip probability. A flip that exceeds it gets a warning."""
-
-
-class EpsilonLimit(UnusedEpsilon):
-    """The same value if the user has given it. A flip that exceeds it is refused."""
 
 
 @fills_added_fields
@@ -171,7 +158,7 @@ def release_labels(
     X: Any,
     y: npt.ArrayLike,
     *,
-    epsilon: float = EPSILON,
+    epsilon: float | None = None,
     flip: float | None = None,
     flip_probability: float | None = None,
     mechanism: str | object = "resampling",
@@ -180,8 +167,8 @@ def release_labels(
     groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
-    minimum_size: int = MINIMUM_SIZE,
-    tolerated_loss: float = 0.0,
+    minimum_size: int | None = None,
+    tolerated_loss: float | None = None,
     accountant: Accountant | None = None,
     peers: Iterable[Hashable] | None = None,
     random_state: Seed = None,
@@ -213,7 +200,7 @@ def release_labels(
     Args:
         X: Public features, shape (n, d), an array or a frame.
         y: Private labels, shape (n,), matched by position. The index of ``X`` in another order is refused.
-        epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
+        epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows. Default: 1.
         flip: For resampling, the flip probability of every cluster, in place of ``epsilon``.
         flip_probability: Another name of ``flip``.
         mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another key of
@@ -224,9 +211,9 @@ def release_labels(
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer rows are merged.
+        minimum_size: Clusters with fewer rows are merged. Default: 20, or ``cluster_size`` if that is smaller.
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``. Here all members
-            answer, but the flip probability allows for this loss.
+            answer, but the flip probability allows for this loss. Default: 0.05, as in ``simulate``.
         accountant: Records the release. Default: a new one.
         peers: Ids of the labels' owners, for the accountant. Default: the same owners in all its releases.
         random_state: None uses randomness of the operating system. With a seed, the release is repeatable and not
@@ -235,8 +222,8 @@ def release_labels(
         adversary: ``malicious`` or ``curious`` for the flips that a real round with this ``tolerated_loss`` would need.
             By default a real round tolerates 0.25, so give that too. A cluster that is too large for such a round gets
             a warning. The accountant records that no member was missing, so its epsilon can be below ``epsilon``.
-        rule: The threat model as a ``Rule``, in place of ``adversary``. Default: ``all_answer``, or with a tolerated
-            loss ``curious``.
+        rule: The threat model as a ``Rule``, in place of ``adversary``. Default: ``curious``, or with a tolerated
+            loss of 0 ``all_answer``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -258,17 +245,18 @@ def release_labels(
     kind = own_mechanism.kind_of(mechanism)
     flip_name = "flip_probability" if flip is None else "flip"
     flip = one_value(flip=flip, flip_probability=flip_probability)
-    if flip is not None and is_given(epsilon):
+    if flip is not None and epsilon is not None:
         raise flip_with_epsilon("flip", "epsilon")
-    check_target(epsilon, "epsilon")
-    epsilon = float(epsilon) if epsilon is EPSILON else epsilon
+    settings = _mechanism_settings(kind.key, epsilon, tolerated_loss, rule)
+    assert settings.target_epsilon is not None
+    epsilon = settings.target_epsilon
     if not isinstance(accountant, Accountant | None):
         raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
     if kind.key != RESAMPLING:
         _refuse_arguments_of_resampling(rule=rule, adversary=adversary, flip=flip)
         rule = None
     elif flip is None:
-        rule = _rule_of_flips(rule, adversary, tolerated_loss)
+        rule = _rule_of_flips(rule, adversary, settings.tolerated_loss)
     else:
         reason = "beside a flip probability, because no flips are planned; leave it out"
         warn_of_unused(reason, rule=rule, adversary=adversary, tolerated_loss=tolerated_loss or None)
@@ -277,22 +265,20 @@ def release_labels(
     check_row_order(y, X, "y")
     seed = seed_of(one_value(random_state=random_state, seed=seed), "random_state")
     group_names = None
-    if groups is None and cluster_size is not None:
-        check_one_of(cluster_size, clusters, count_name="clusters")
-        check_minimum(cluster_size, minimum_size if is_given(minimum_size) else 0)
-        cluster = _clusters_of_size(_features(X, labels.size), cluster_size, kind, seed)
-    elif groups is None:
-        size_floor = min(check_count(minimum_size, "minimum_size"), labels.size)
-        if is_given(minimum_size) and minimum_size > labels.size:
-            problem = f"{minimum_size} given, but there are only {labels.size} rows; use more rows, or a smaller size"
-            raise ConfigurationError(problem, field="minimum_size")
-        if clusters is None:
-            clusters = count_for(labels.size, size_floor, len(values), kind=kind.key, target_epsilon=epsilon)
-        cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
+    if groups is None:
+        cluster = row_clusters.form(
+            _features(X, labels.size),
+            [str(value) for value in values.tolist()],
+            settings,
+            count=clusters,
+            size=cluster_size,
+            minimum_size=minimum_size,
+            seed=seed,
+        )
     else:
         group_names, cluster = class_values.distinct(groups, "groups")
         _one_each("groups", cluster, labels.size)
-        if seed is None and is_given(minimum_size):
+        if seed is None and minimum_size is not None:
             check_given_minimum(np.bincount(cluster), minimum_size)
         warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
         check_row_order(groups, X, "groups")
@@ -324,11 +310,14 @@ def release_labels(
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
         if flip is None:
-            group_sizes.refuse_single_rows(np.array(sizes), group_names)
+            if group_names is not None:
+                group_sizes.refuse_single_rows(np.array(sizes), group_names)
             if rule.pool:
                 array_warnings.warn(group_sizes.about_large(np.array(sizes), rule, group_names), UserWarning)
             planned = equivalent_roster_rule(rule, len(values))
-            plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values), rule=planned)
+            plans = planning.plan_rosters(
+                sizes, epsilon, settings.tolerated_loss, num_classes=len(values), rule=planned
+            )
             flips = [plan.flip_probability for plan in plans]
         else:
             flips = [check_flip_probability(flip, len(values))] * len(sizes)
@@ -339,11 +328,10 @@ def release_labels(
         )
         target = epsilon if flip is None else None
         release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=target)
-        _check_protection(release, epsilon, flip_name=flip_name, rows=labels.size, has_groups=groups is not None)
+        _warn_of_weak_protection(release, flip_name=flip_name, rows=labels.size, has_groups=groups is not None)
         account.record(release, peers=peers, seeded=seed is not None)
         released = population.play(labels, cluster, flips, seed=seed, num_classes=len(values)).reports.astype(np.int64)
     else:
-        settings = config.Mechanism(target_epsilon=float(epsilon), tolerated_loss=float(tolerated_loss))
         chosen = mechanism_guarantees.created(kind, settings, num_classes=len(values), peers=labels.size)
         features = _features(X, labels.size) if kind.create is None else np.empty((labels.size, 0))
         views = mechanism_guarantees.guarantees(kind, chosen, sizes)[1]
@@ -382,30 +370,36 @@ def _note_mixing(X: Any, cluster: Ids, *, has_groups: bool) -> None:
         mixed_columns.log(mixing)
 
 
-def _check_protection(release: LabelRounds, epsilon: float, *, flip_name: str, rows: int, has_groups: bool) -> None:
-    """Gives the early warnings for resampling, and refuses a flip probability that exceeds an ``EpsilonLimit``."""
+def _warn_of_weak_protection(release: LabelRounds, *, flip_name: str, rows: int, has_groups: bool) -> None:
     if release.target_epsilon is None:
-        of_epsilon = early_warnings.about_weak_epsilon(_checked_epsilon_of_flip(release, epsilon), flip_name=flip_name)
+        of_epsilon = early_warnings.about_weak_epsilon(_epsilon_of_flip(release), flip_name=flip_name)
     else:
-        of_epsilon = early_warnings.about_weak_epsilon(epsilon)
+        of_epsilon = early_warnings.about_weak_epsilon(release.target_epsilon)
     of_delta = early_warnings.about_smallest_cluster(release.smallest, peers=rows, has_groups=has_groups)
     array_warnings.warn(map(for_python, [*of_epsilon, *of_delta]))
 
 
-def _checked_epsilon_of_flip(release: LabelRounds, wanted: float) -> float:
+def _epsilon_of_flip(release: LabelRounds) -> float:
     """Returns epsilon in the smallest cluster. That takes time, so the local one is returned if it is small enough."""
     smallest = min(release.clusters, key=lambda members: members.size)
     epsilon = local_epsilon(smallest.flip_probability, release.num_classes)
-    if smallest.size > 1 and (isinstance(wanted, UnusedEpsilon) or epsilon_scale.is_weak(epsilon)):
-        clusters = release.clusters if isinstance(wanted, EpsilonLimit) else (smallest,)  # a limit must hold in all
-        checked = LabelRounds(clusters=clusters, num_classes=release.num_classes)
-        epsilon = checked.epsilon(LEARNER, usual_delta(smallest.size))
-    if isinstance(wanted, UnusedEpsilon) and epsilon > wanted:
-        beside = f"beside a flip probability, which gives {epsilon:.3g}"
-        if isinstance(wanted, EpsilonLimit):
-            raise ConfigurationError(f"{wanted:g} given {beside}; leave one of them out", field="epsilon")
-        warn_of_unused(beside, epsilon=float(wanted))
+    if smallest.size > 1 and epsilon_scale.is_weak(epsilon):
+        alone = LabelRounds(clusters=(smallest,), num_classes=release.num_classes)
+        return alone.epsilon(LEARNER, usual_delta(smallest.size))
     return epsilon
+
+
+def _mechanism_settings(
+    kind: str, epsilon: float | None, tolerated_loss: float | None, rule: str | None
+) -> config.Mechanism:
+    """Returns these arguments as the section of a run, with its defaults."""
+    if tolerated_loss is None:
+        tolerated_loss = 0.0 if rule == Rule.ALL_ANSWER else LOSS_IF_ALL_STAY
+    return config.Mechanism(
+        kind=kind,
+        target_epsilon=None if epsilon is None else check_target(epsilon, "epsilon"),
+        tolerated_loss=check_number(tolerated_loss, "tolerated_loss", least=0, below=1),
+    )
 
 
 def _refuse_arguments_of_resampling(**arguments: object) -> None:
@@ -417,9 +411,8 @@ def _refuse_arguments_of_resampling(**arguments: object) -> None:
 
 def _rule_of_flips(rule: str | None, adversary: str | None, tolerated_loss: float) -> Rule:
     """Returns the rule for which the flips of resampling are planned."""
-    loss = check_number(tolerated_loss, "tolerated_loss", least=0, below=1)
-    named, _ = resolve_rule_and_loss(rule, adversary, loss or None)  # 0 is the default, and so asks for no rule
-    warn_of_wasted_noise(loss, named.adversary)
+    named, _ = resolve_rule_and_loss(rule, adversary, tolerated_loss or None)  # without a loss, all members answer
+    warn_of_wasted_noise(tolerated_loss, named.adversary)
     return named
 
 
@@ -462,23 +455,6 @@ def _features(X: Any, rows: int) -> Floats:
     if not np.isfinite(features).all():
         raise ConfigurationError(f"a feature is missing or infinite; {ENCODE_FIRST}", field="X")
     return features
-
-
-def _assign_clusters(features: Floats, count: int, minimum_size: int, seed: int | None) -> Ids:
-    """Clusters the features and returns each row's cluster. Clusters with too few rows are merged."""
-    clustering_seed = PUBLIC_SEED if seed is None else seed
-    with renaming_field({"clusters.count": "clusters", "features": "X"}):
-        fitted = kmeans_clusters.fit(features, count=count, minimum_size=minimum_size, seed=clustering_seed)
-    return fitted.assign(features)
-
-
-def _clusters_of_size(features: Floats, size: int, kind: Kind, seed: int | None) -> Ids:
-    """Returns each row's cluster, among clusters of ``size`` rows or a few more. They are those of ``simulate``."""
-    check_count(size, "cluster_size", least=2)
-    is_one_sum = kind.key == masked_counts.KIND.key and masked_counts.is_one_group(None, len(features))
-    division = None if is_one_sum else Division(size=size, peers=len(features), seed=seed)
-    with renaming_field({"features": "X"}):
-        return sized_clusters.clustered(features, size=size, division=division).clusters
 
 
 def _one_each(name: str, given: Any, rows: int) -> Any:

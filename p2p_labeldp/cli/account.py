@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from dataclasses import asdict
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Annotated, Any
@@ -10,14 +11,14 @@ import typer
 
 from p2p_labeldp.cli import account_central
 from p2p_labeldp.cli.help_layout import CommandGroup, Layout
-from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
+from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, naming_options, pool_record
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
 from p2p_labeldp.common_settings import FLIP
-from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition, check_integer
+from p2p_labeldp.errors import UnsupportedComposition
 
 if TYPE_CHECKING:
-    from p2p_labeldp.accounting.guarantee import Guarantee
+    from p2p_labeldp.api.cluster_account import AccountResult
 
 HELP = """\
 Options without a command are those of `account resampling`.
@@ -82,13 +83,6 @@ Example:
     p2p-labeldp account scalar-rel --epsilon 4 --max-radius 1
 """
 
-LARGE_CLUSTER = 20_000
-LARGE_CLUSTER_OF_CLASSES = 100
-"""Largest product of members and rounds for which the guarantee against a coalition takes only seconds."""
-_LARGE_ROSTER = 1000  # the same limit if members may fail
-MAX_REPORTS = 10**8
-MAX_SIZE_OF_CLASSES = 20_000
-MAX_REPORTS_OF_CLASSES = 200_000
 _LOCAL = {"epsilon exact": EVERYONE}
 _HAS_OPTIONAL_PARTS = find_spec("p2p_labeldp.cli.optional") is not None  # the accounts of labels need none
 
@@ -159,155 +153,58 @@ def resampling(
     adversary: Adversary = None,
     verbose: answers.Verbose = False,
 ) -> None:
-    options = {
-        "cluster_size": cluster_size,
-        "flip_probability": flip,
-        "exchange": exchange,
-        "reports": reports,
-        "rounds": rounds,
-        "fresh": fresh,
-        "num_classes": classes,
-    }
+    from p2p_labeldp.accounting.ranges import check_epsilon, usual_delta
+    from p2p_labeldp.api.cluster_account import account
     from p2p_labeldp.cli.output.progress import long_step
-
-    with refusing("adversary"), long_step("computing the guarantees"):
-        rule, tolerated_loss = completed(adversary, tolerated_loss)
-        options |= {"tolerated_loss": tolerated_loss, "rule": rule}
-        record = _resampling_record(options, delta, colluders, epsilons or [], with_larger_delta=verbose or as_json)
-    if rule.pool:
-        record |= {
-            "holding_minimum": _holding_minimum(options),
-            "tolerated_loss": tolerated_loss,
-            "adversary": rule.adversary,
-        }
     from p2p_labeldp.reports.terminal import answers as tables
 
+    if delta is None and cluster_size > 1 and not (verbose or as_json):
+        delta = usual_delta(cluster_size)  # the short table has no other, so this saves the search at a larger one
+    with naming_options(), long_step("computing the guarantees"):
+        points = [check_epsilon(epsilon) for epsilon in epsilons or []]
+        if points and fresh and rounds > 1:
+            raise UnsupportedComposition("no delta can be computed for an epsilon with --fresh; leave --epsilon out")
+        found = inspect.unwrap(account)(  # its decorator would reword the errors for Python
+            cluster_size=cluster_size,
+            flip=flip,
+            delta=delta,
+            num_classes=classes,
+            colluders=None if colluders is None else [colluders],
+            exchange=exchange,
+            reports=reports,
+            rounds=rounds,
+            fresh=fresh,
+            tolerated_loss=tolerated_loss,
+            adversary=adversary,
+        )
+        record = _record_of(found, points, tolerated_loss)
     mechanism = "permute" if exchange == "permute" else "resampling"
     answers.answer(record, *tables.accounted(record, mechanism=mechanism, verbose=verbose), as_json=as_json)
 
 
-def _resampling_record(
-    options: dict[str, Any],
-    delta: float | None,
-    colluders: int | None,
-    epsilons: list[float],
-    *,
-    with_larger_delta: bool,
-) -> dict[str, Any]:
-    """Returns the keys of ``--json``. The colluders' epsilon at their larger delta takes a search of its own."""
-    from p2p_labeldp.accounting.one_delta import comparable
-    from p2p_labeldp.accounting.ranges import check_epsilon
-    from p2p_labeldp.accounting.views import views
+def _record_of(found: AccountResult, epsilons: list[float], tolerated_loss: float | None) -> dict[str, Any]:
+    """Returns the keys of ``--json``, with the delta against the learner at each of the ``epsilons``."""
+    from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds
+    from p2p_labeldp.accounting.ledger.worst_case import worst_case
 
-    size = answers.check_size(options["cluster_size"])
-    points = [check_epsilon(epsilon) for epsilon in epsilons]
-    stated_delta = answers.delta_of(size, delta)
-    answers.check_flip(options["flip_probability"])
-    _check_affordable(options)
-    if colluders is None:
-        colluders = _default_colluders(options)
-    else:
-        answers.check_colluders(colluders, size)
-    guarantees = views(**options, delta=stated_delta, colluders=(colluders,))
-    compared = comparable(guarantees)
-    if with_larger_delta and delta is None and colluders:
-        guarantees = views(**options, colluders=(colluders,))
-    learner = guarantees[0]
-    everyone = guarantees[-2]
-    worst_ones, direction = _worst(options, stated_delta, learner)
+    assert found.accountant is not None
+    release = found.accountant.parts[0]
+    assert isinstance(release, LabelRounds)
+    learner, *_, everyone, _ = found.guarantees
+    worst_ones, direction = worst_case(release, learner)
     return {
-        "delta": stated_delta,
+        "delta": learner.delta,
         "epsilon": learner.epsilon,
         "local_epsilon": everyone.epsilon,
         "worst_ones": worst_ones,
         "direction": direction,
-        "profile": _profile(options, points) if points else [],
+        "profile": [{"epsilon": epsilon, "delta": found.accountant.delta(epsilon)} for epsilon in epsilons],
         "views": [
             asdict(guarantee) | {"epsilon_at_learner_delta": shown.epsilon}
-            for guarantee, shown in zip(guarantees, compared, strict=True)
+            for guarantee, shown in zip(found.guarantees, found.at_learner_delta, strict=True)
         ],
+        **pool_record(found.rule, release.clusters[0].holding_minimum, tolerated_loss),
     }
-
-
-def _check_affordable(options: dict[str, Any]) -> None:
-    """Refuses a cluster size or number of reports whose accounting would take too much time or memory."""
-    size = options["cluster_size"]
-    check_integer(options["rounds"], "rounds", least=1)
-    multiclass = options["num_classes"] > 2
-    if multiclass and size > MAX_SIZE_OF_CLASSES:
-        raise ConfigurationError(
-            f"{size} given; it must be from 1 to {MAX_SIZE_OF_CLASSES} with more than 2 classes", field="cluster_size"
-        )
-    most = MAX_REPORTS_OF_CLASSES if multiclass else MAX_REPORTS
-    if _reports(options) > most:
-        raise ConfigurationError(
-            f"{_reports(options)} given, counting all rounds that reuse the flipped labels; the maximum is {most}",
-            field="reports",
-        )
-
-
-def _default_colluders(options: dict[str, Any]) -> int:
-    """Returns the default number of colluding members: 1 if that case can be computed in seconds, otherwise 0."""
-    size = options["cluster_size"]
-    rounds = options["rounds"]
-    if options["reports"] not in (None, size) or (options["fresh"] and rounds > 1):
-        return 0
-    large = LARGE_CLUSTER if options["num_classes"] == 2 else LARGE_CLUSTER_OF_CLASSES
-    if options["rule"].pool:
-        large = min(large, _LARGE_ROSTER)
-    return 1 if size > 1 and size * rounds <= large else 0
-
-
-def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[int | None, str | None]:
-    """Returns the worst case for privacy: how many other members have label 1, and the direction of the label change.
-
-    Returns (None, None) if epsilon is only a bound, there are more than two classes, or members may fail.
-    """
-    from p2p_labeldp.accounting import cluster as resampling
-    from p2p_labeldp.accounting import shuffle
-
-    if learner.method_code != "exact" or options["num_classes"] > 2 or options["rule"].pool:
-        return None, None
-    cluster = {name: options[name] for name in ("cluster_size", "flip_probability")}
-    if options["exchange"] == "permute":
-        loss = shuffle.loss(**cluster, delta=delta)
-    else:
-        loss = resampling.loss(**cluster, delta=delta, reports=_reports(options))
-    return loss.worst_ones, loss.direction
-
-
-def _profile(options: dict[str, Any], epsilons: list[float]) -> list[dict[str, float]]:
-    """Returns the privacy profile against the learner: delta at each of ``epsilons``."""
-    from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-    from p2p_labeldp.accounting.planning import roster_profile
-
-    if options["rule"].pool:
-        classes = options["num_classes"]
-        rule = options["rule"]
-        roster = options["cluster_size"], _holding_minimum(options), options["flip_probability"]
-        deltas = [roster_profile(*roster, point, num_classes=classes, rule=rule) for point in epsilons]
-        return [{"epsilon": epsilon, "delta": delta} for epsilon, delta in zip(epsilons, deltas, strict=True)]
-    if options["fresh"] and options["rounds"] > 1:
-        raise UnsupportedComposition("no delta can be computed for an epsilon with --fresh; leave --epsilon out")
-    release = LabelRounds(
-        clusters=(Members(size=options["cluster_size"], flip_probability=options["flip_probability"]),),
-        num_classes=options["num_classes"],
-        exchange=options["exchange"],
-        reports=None if options["exchange"] == "permute" else _reports(options),
-    )
-    return [{"epsilon": epsilon, "delta": release.delta("learner", epsilon)} for epsilon in epsilons]
-
-
-def _holding_minimum(options: dict[str, Any]) -> int:
-    from p2p_labeldp.accounting.planning import holding_minimum
-
-    return holding_minimum(options["cluster_size"], options["tolerated_loss"])
-
-
-def _reports(options: dict[str, Any]) -> int:
-    """Number of reports drawn from one set of flipped labels, summed over all rounds that reuse this set."""
-    each: int = options["cluster_size"] if options["reports"] is None else options["reports"]
-    return each if options["fresh"] else each * int(options["rounds"])
 
 
 @app.command("privunit2", help=PRIVUNIT2_HELP)

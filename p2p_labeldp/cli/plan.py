@@ -1,21 +1,13 @@
 """``plan``: smallest flip probability for a target epsilon, or smallest cluster for a flip probability."""
 
+import inspect
 from typing import Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli.help_layout import Layout
-from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
-from p2p_labeldp.cli.output.answers import (
-    Json,
-    Verbose,
-    answer,
-    check_colluders,
-    check_flip,
-    check_size,
-    delta_of,
-    refusing,
-)
+from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, naming_options, pool_record
+from p2p_labeldp.cli.output.answers import Json, Verbose, answer
 from p2p_labeldp.common_settings import FLIP
 from p2p_labeldp.errors import ConfigurationError
 
@@ -81,47 +73,39 @@ def command(
             "can be combined only with --epsilon and --delta; leave the others out", field="--flip"
         )
 
-    from p2p_labeldp.accounting import cluster, remaining_pool, targets
-    from p2p_labeldp.accounting.ranges import check_target
+    from p2p_labeldp.accounting import remaining_pool, targets
+    from p2p_labeldp.accounting.ranges import check_size
+    from p2p_labeldp.api.planning import plan
     from p2p_labeldp.cli.output.progress import long_step
-    from p2p_labeldp.mechanisms import randomized_response
+    from p2p_labeldp.reports.terminal import answers
 
     record: dict[str, Any] = {}
-    with refusing("leaving", "adversary"), long_step("planning the noise"):
+    with naming_options(), long_step("planning the noise"):
         if flip is not None:
-            size = targets.least_size(flip_probability=check_flip(flip), target_epsilon=epsilon, delta=delta)
-            at = delta_of(size, delta)
-            found = cluster.epsilon(cluster_size=size, flip_probability=flip, delta=at)
-            record = {"cluster_size": size, "epsilon": found, "binding": targets.LEARNER}
+            size = targets.least_size(flip_probability=flip, target_epsilon=epsilon, delta=delta)
+            planned = targets.plan_of_flip(flip, cluster_size=size, delta=delta)
+            record = {"cluster_size": size}
         else:
             assert cluster_size is not None
-            size = check_size(cluster_size)
             if leaving is not None:
-                majority = adversary == "malicious"
+                size, majority = check_size(cluster_size), adversary == "malicious"
                 tolerated_loss = remaining_pool.tolerated_loss_for(size, leaving, majority=majority)
                 share = remaining_pool.reporting_share(size, tolerated_loss, leaving, majority=majority)
                 record = {"tolerated_loss": tolerated_loss, "reporting_share": round(share, 3)}
-            rule, tolerated_loss = completed(adversary, tolerated_loss)
-            at = delta_of(size, delta)
-            plan = targets.plan(
-                cluster_size=size,
-                target_epsilon=epsilon,
-                delta=at,
-                local_target=None if local_epsilon is None else check_target(local_epsilon, "--local-epsilon"),
-                colluders=check_colluders(colluders, size),
-                tolerated_loss=tolerated_loss,
+            planned = inspect.unwrap(plan)(  # its decorator would reword the errors for Python
+                cluster_size=cluster_size,
+                epsilon=epsilon,
+                delta=delta,
                 num_classes=classes,
-                rule=rule,
+                local_epsilon=local_epsilon,
+                colluders=colluders,
+                tolerated_loss=tolerated_loss,
+                adversary=adversary,
             )
-            record |= {"flip": plan.flip_probability, "epsilon": plan.epsilon, "binding": plan.binding}
-            if rule.pool:
-                record |= {
-                    "holding_minimum": plan.holding_minimum,
-                    "tolerated_loss": tolerated_loss,
-                    "adversary": rule.adversary,
-                }
-    from p2p_labeldp.reports.terminal import answers
-
-    local = randomized_response.local_epsilon(record["flip"] if flip is None else flip, classes)
-    sections = answers.planned(record, delta=at, colluders=colluders, local_epsilon=local, verbose=verbose)
+            record["flip"] = planned.flip_probability
+    record |= {"epsilon": planned.epsilon, "binding": planned.binding}
+    record |= pool_record(planned.rule, planned.holding_minimum, tolerated_loss)
+    sections = answers.planned(
+        record, delta=planned.delta, colluders=colluders, local_epsilon=planned.local_epsilon, verbose=verbose
+    )
     answer(record, *sections, as_json=as_json)

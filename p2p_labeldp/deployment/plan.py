@@ -166,7 +166,8 @@ def _with_clusters_of(examples: Sequence[ShardContent], prepared: PreparedRun, s
     of_size = division.of_given_size(config, rows=len(rows), origin=PeerOrigin.DEPLOYED, seed=None)
     with renaming_field({"features": "--examples"}):
         clustered = fitted_clusters.of_size(rows, size, classes, rescale=not config.clusters.pixels, division=of_size)
-    return preparation.prepare_for(PeerOrigin.DEPLOYED, config, engine="processes", seed=None, clustered=clustered)
+    given = preparation.GivenRows(clustered=clustered)
+    return preparation.prepare_for(PeerOrigin.DEPLOYED, config, given, engine="processes", seed=None)
 
 
 def _shuffle_examples(prepared: PreparedRun, examples: Sequence[ShardContent] | None) -> list[ShardContent]:

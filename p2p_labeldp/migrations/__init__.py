@@ -12,6 +12,7 @@ Each module opens one kind of stored thing:
     statements.py           what ``verify`` accepts in an old ``guarantee.json``
     class_statements.py     calculates an old statement with more than two classes
     pickled_plans.py        finds the rule of a pickled ``RosterPlan``
+    pickled_classifiers.py  tells the defaults of a pickled ``LabelDPClassifier`` from given values
     cut_off.py              the part of an old statement's delta for peers that a learner cuts off
     pickled_names.py        finds the classes that a pickle names by an earlier path
     pickled_runs.py         makes the events of an old pickled run

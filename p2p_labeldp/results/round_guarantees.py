@@ -20,6 +20,7 @@ from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import (
     PERMUTE,
+    FullCluster,
     all_views,
     guarantee_against_learner,
     roster_views,
@@ -248,7 +249,9 @@ def _resampling_epsilon(plan: RosterPlan, delta: float, target: float | None) ->
 
 @lru_cache(maxsize=1024)
 def _permuted_views(size: int, flip_probability: float, num_classes: int) -> list[Guarantee]:
-    return views(cluster_size=size, flip_probability=flip_probability, exchange=PERMUTE, num_classes=num_classes)
+    return views(
+        FullCluster(cluster_size=size, flip_probability=flip_probability, exchange=PERMUTE, num_classes=num_classes)
+    )
 
 
 @lru_cache(maxsize=1024)

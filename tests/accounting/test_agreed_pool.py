@@ -12,7 +12,8 @@ from scipy import stats
 from support import depth
 from support.inputs.stored_plans import stored_plan
 
-from p2p_labeldp.accounting import one_delta, planning, targets, views
+import p2p_labeldp
+from p2p_labeldp.accounting import one_delta, planning, views
 from p2p_labeldp.accounting.distributions import roster_blocks
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.rule import Rule
@@ -231,7 +232,7 @@ def test_the_epsilon_against_colluders_at_the_learners_delta_covers_enumeration(
     marked = 1 - math.comb(size - 1 - colluders, calls) / math.comb(size - 1, calls)
     cluster = {"cluster_size": size, "flip_probability": flip, "num_classes": classes, "colluders": (colluders,)}
     for asked_delta in (delta, None):  # epsilon is searched, or it follows from that at the larger delta
-        stated = views.views(**cluster, delta=asked_delta, tolerated_loss=0.4, rule=rule)
+        stated = p2p_labeldp.account(**cluster, delta=asked_delta, tolerated_loss=0.4, rule=rule).guarantees
         epsilon = one_delta.comparable(stated)[1].epsilon
         assert 0 < enumerated_delta(size, size - 1, flip, epsilon, colluders, classes, marked) <= delta
 
@@ -344,12 +345,12 @@ def test_a_roster_that_clearly_fails_is_refused_without_halving_all_blocks(monke
 
 
 @pytest.mark.slow
-def test_targets_and_views_use_the_rule_that_they_are_asked_for():
+def test_plan_and_account_use_the_rule_that_they_are_asked_for():
     cluster = {"cluster_size": 50, "tolerated_loss": 0.25}
-    assert targets.plan(**cluster, target_epsilon=1.0, adversary="curious").flip_probability == 0.040867
-    plan = targets.plan(**cluster, target_epsilon=1.0, delta=0.02, colluders=1, adversary="malicious")
-    learner, coalition, *_ = views.views(
+    assert p2p_labeldp.plan(**cluster, epsilon=1.0, adversary="curious").flip_probability == 0.040867
+    plan = p2p_labeldp.plan(**cluster, epsilon=1.0, delta=0.02, colluders=1, adversary="malicious")
+    learner, coalition, *_ = p2p_labeldp.account(
         **cluster, flip_probability=plan.flip_probability, delta=0.02, adversary="malicious"
-    )
+    ).guarantees
     assert learner.method == "exact: resampling, agreed pool of 38 or more of 50"
     assert learner.epsilon < coalition.epsilon == plan.epsilon == pytest.approx(1.0, abs=1e-3)

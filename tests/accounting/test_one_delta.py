@@ -10,7 +10,7 @@ from support.exact import brute_force
 
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.one_delta import at_learner_delta, comparable
-from p2p_labeldp.accounting.views import views
+from p2p_labeldp.accounting.views import FullCluster, views
 
 MEMBERS = ("mates", 0.0, 0.0)
 
@@ -40,10 +40,10 @@ def enumerated_delta(size, colluders, flip, epsilon):
 @pytest.mark.parametrize("flip", [Fraction(1, 16), Fraction(1, 4)])
 @pytest.mark.parametrize(("size", "colluders"), [(3, 1), (3, 2), (4, 1), (4, 2)])
 def test_the_epsilon_against_colluders_holds_if_every_flip_and_draw_is_enumerated(size, colluders, flip):
-    cluster = {"cluster_size": size, "flip_probability": float(flip), "colluders": (colluders,), "rule": "all_answer"}
+    cluster = FullCluster(cluster_size=size, flip_probability=float(flip))
     delta = 1 / size**2
-    searched = comparable(views(**cluster, delta=delta))[1]
-    implied = comparable(views(**cluster))[1]
+    searched = comparable(views(cluster, delta=delta, colluders=[colluders]))[1]
+    implied = comparable(views(cluster, colluders=[colluders]))[1]
     assert searched.delta == implied.delta == delta
     assert enumerated_delta(size, colluders, flip, searched.epsilon) <= delta
     assert enumerated_delta(size, colluders, flip, searched.epsilon - 1e-5) > delta
@@ -52,10 +52,10 @@ def test_the_epsilon_against_colluders_holds_if_every_flip_and_draw_is_enumerate
 
 @pytest.mark.slow
 def test_one_colluder_among_a_hundred_leaves_nearly_the_local_epsilon():
-    cluster = {"cluster_size": 100, "flip_probability": 0.1, "rule": "all_answer"}
-    searched = [one.epsilon for one in comparable(views(**cluster, delta=1e-4))]
+    cluster = FullCluster(cluster_size=100, flip_probability=0.1)
+    searched = [one.epsilon for one in comparable(views(cluster, delta=1e-4))]
     assert searched == pytest.approx([0.7299, 2.1861, 2.1972, 0.0], abs=1e-4)
-    assert searched[1] < comparable(views(**cluster))[1].epsilon < searched[1] + 0.003
+    assert searched[1] < comparable(views(cluster))[1].epsilon < searched[1] + 0.003
 
 
 def test_a_larger_delta_is_reduced_along_the_chord_to_the_local_epsilon():

@@ -34,7 +34,7 @@ def test_rosters_accept_extreme_values(rule, classes):
 )
 def test_a_plan_for_an_extreme_target_meets_it(classes, size, target, loss):
     roster = {"rule": Rule.MALICIOUS, "num_classes": classes}
-    plan = targets.plan(cluster_size=size, target_epsilon=target, tolerated_loss=loss, **roster)
+    plan = targets.plan(targets.Targets(epsilon=target), cluster_size=size, tolerated_loss=loss, **roster)
     assert planning.roster_fits(size, plan.holding_minimum, plan.flip_probability, target, plan.delta, **roster)
 
 
@@ -83,5 +83,7 @@ def test_the_search_for_a_flip_stays_short_if_its_first_result_is_far_too_small(
         return 0.9 if flip >= 0.3 else 5.0
 
     monkeypatch.setattr(targets._Planner, "epsilon", epsilon)
-    plan = targets.plan(cluster_size=50, target_epsilon=1.0, delta=1e-3, rule=Rule.MALICIOUS)
+    plan = targets.plan(
+        targets.Targets(epsilon=1.0, delta=1e-3), cluster_size=50, rule=Rule.MALICIOUS, tolerated_loss=0.25
+    )
     assert plan.flip_probability == 0.3

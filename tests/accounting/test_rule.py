@@ -1,14 +1,11 @@
 """One value names the rule of a round."""
 
-import json
-
 import numpy as np
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.accounting import planning, targets, views
+from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError
 
 
@@ -54,8 +51,6 @@ CALLS = {
     "Accountant.labels with a loss": lambda **more: recorded(tolerated_loss=0.2, **more),
     "release_labels": released,
     "LabelDPClassifier": lambda **more: p2p_labeldp.LabelDPClassifier(tolerated_loss=0.2, **more).fit(X, Y).rule_,
-    "targets.plan": lambda **more: targets.plan(cluster_size=10, target_epsilon=1.0, **more),
-    "views": lambda **more: views.views(**CLUSTER, **more),
     "plan_roster": lambda **more: planning.plan_roster(10, 1.0, 0.2, **more),
     "roster_epsilon": lambda **more: planning.roster_epsilon(*ROSTER, 0.01, colluders=1, **more),
 }
@@ -74,21 +69,6 @@ def test_a_call_without_a_rule_is_curious_if_members_can_be_missing(name):
 def test_nothing_is_planned_or_released_under_the_rule_of_a_stored_round(name, rule):
     with pytest.raises(ConfigurationError, match=rf"^rule: {rule} given, but .*; use malicious or curious$"):
         CALLS[name](rule=rule)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("loss", [None, 0.0, 0.25])
-def test_the_functions_give_the_numbers_of_the_commands(loss, capsys):
-    def printed(command):
-        options = [] if loss is None else ["--tolerated-loss", str(loss)]
-        assert main([*command.split(), *options, "--json"]) == 0
-        return json.loads(capsys.readouterr().out)
-
-    planned = p2p_labeldp.plan(cluster_size=21, epsilon=1.0, tolerated_loss=loss)
-    assert planned.flip_probability == printed("plan --cluster-size 21 --epsilon 1")["flip"]
-    known = p2p_labeldp.account(cluster_size=20, flip=0.1, tolerated_loss=loss)
-    views = printed("account --cluster-size 20 --flip 0.1")["views"]
-    assert [guarantee.epsilon for guarantee in known.guarantees] == [view["epsilon"] for view in views]
 
 
 def test_a_plan_without_a_rule_or_a_loss_says_that_all_members_answer():
@@ -128,8 +108,9 @@ def test_the_plan_of_a_roster_names_its_rule(rule):
     assert repr(planned).endswith(f"rule='{rule}')")
 
 
-def test_labels_that_are_released_in_one_process_need_no_rule():
-    assert p2p_labeldp.release_labels(X, Y).rule == "all_answer"
+def test_labels_that_are_released_in_one_process_have_the_rule_of_a_simulation():
+    assert p2p_labeldp.release_labels(X, Y).rule == "curious"
+    assert p2p_labeldp.release_labels(X, Y, tolerated_loss=0).rule == "all_answer"
     assert p2p_labeldp.release_labels(X, Y, mechanism="uniform_rr").rule is None
 
 

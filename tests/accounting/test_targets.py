@@ -6,9 +6,10 @@ from unittest.mock import Mock
 import pytest
 from support import depth
 
+from p2p_labeldp import plan
 from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.coalition import Coalition
-from p2p_labeldp.accounting.targets import least_size, plan
+from p2p_labeldp.accounting.targets import least_size
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
@@ -22,7 +23,7 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
     ),
 )
 def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_up(size, flip):
-    planned = plan(cluster_size=size, target_epsilon=1.0, rule="all_answer")
+    planned = plan(cluster_size=size, epsilon=1.0, rule="all_answer")
     assert flip - 1e-4 < planned.flip_probability <= flip
     assert planned.epsilon <= 1.0
     assert planned.epsilon == cluster.epsilon(
@@ -37,7 +38,7 @@ def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_
     ("size", "target", "delta"), [(2, 0.5, None), (10, 0.05, 1e-6), (40, 3.0, None), (30, 1.0, 0.2)]
 )
 def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
-    planned = plan(cluster_size=size, target_epsilon=target, delta=delta, rule="all_answer")
+    planned = plan(cluster_size=size, epsilon=target, delta=delta, rule="all_answer")
     assert planned.epsilon <= target
     less = planned.flip_probability * (1 - 2e-4)
     assert cluster.epsilon(cluster_size=size, flip_probability=less, delta=planned.delta) > target
@@ -46,35 +47,35 @@ def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
 @pytest.mark.slow
 def test_the_plateau_at_one_is_crossed():
     """f for eps 0.9 is four times that for 1 at s = 1000."""
-    below = plan(cluster_size=1000, target_epsilon=0.9, rule="all_answer").flip_probability
-    above = plan(cluster_size=1000, target_epsilon=1.0, rule="all_answer").flip_probability
+    below = plan(cluster_size=1000, epsilon=0.9, rule="all_answer").flip_probability
+    above = plan(cluster_size=1000, epsilon=1.0, rule="all_answer").flip_probability
     assert 3.5 < below / above < 4.5
 
 
 def test_a_local_target_can_bind():
-    planned = plan(cluster_size=100, target_epsilon=1.0, local_target=2.0, rule="all_answer")
+    planned = plan(cluster_size=100, epsilon=1.0, local_epsilon=2.0, rule="all_answer")
     assert planned.binding == "local"
     assert planned.local_epsilon <= 2.0
     assert planned.flip_probability == pytest.approx(1 / (1 + math.e**2), rel=2e-4)
-    loose = plan(cluster_size=100, target_epsilon=1.0, local_target=5.0, rule="all_answer")
+    loose = plan(cluster_size=100, epsilon=1.0, local_epsilon=5.0, rule="all_answer")
     assert loose.binding == "learner"
 
 
 @pytest.mark.slow
 def test_a_coalition_can_bind():
-    planned = plan(cluster_size=40, target_epsilon=1.0, colluders=1, rule="all_answer")
+    planned = plan(cluster_size=40, epsilon=1.0, colluders=1, rule="all_answer")
     assert planned.binding == "coalition"
     group = Coalition(cluster_size=40, colluders=1, flip_probability=planned.flip_probability)
     assert coalition.epsilon(group, 1 / 1600) == planned.epsilon <= 1.0
-    apart = plan(cluster_size=40, target_epsilon=0.5, colluders=1, coalition_target=3.0, rule="all_answer")
+    apart = plan(cluster_size=40, epsilon=0.5, colluders=1, colluder_epsilon=3.0, rule="all_answer")
     assert apart.binding == "learner" or apart.epsilon <= 3.0
 
 
 @pytest.mark.slow
 def test_a_tolerated_loss_asks_for_more_flips():
-    exact = plan(cluster_size=20, target_epsilon=1.0, rule="all_answer")
-    lossy = plan(cluster_size=20, target_epsilon=1.0, tolerated_loss=0.05, rule="curious")
-    both = plan(cluster_size=20, target_epsilon=1.0, tolerated_loss=0.05, colluders=1, delta=0.1, rule="curious")
+    exact = plan(cluster_size=20, epsilon=1.0, rule="all_answer")
+    lossy = plan(cluster_size=20, epsilon=1.0, tolerated_loss=0.05, rule="curious")
+    both = plan(cluster_size=20, epsilon=1.0, tolerated_loss=0.05, colluders=1, delta=0.1, rule="curious")
     assert lossy.holding_minimum == 19
     assert exact.flip_probability < lossy.flip_probability == pytest.approx(0.0578, abs=1e-4)
     assert both.binding == "coalition"
@@ -83,8 +84,8 @@ def test_a_tolerated_loss_asks_for_more_flips():
 
 def test_one_member_is_refused_unless_a_delta_is_given():
     with pytest.raises(ClusterTooSmall):
-        plan(cluster_size=1, target_epsilon=1.0, rule="all_answer")
-    planned = plan(cluster_size=1, target_epsilon=1.0, delta=0.1, rule="all_answer")
+        plan(cluster_size=1, epsilon=1.0, rule="all_answer")
+    planned = plan(cluster_size=1, epsilon=1.0, delta=0.1, rule="all_answer")
     assert planned.epsilon <= 1.0 < local_epsilon(planned.flip_probability)
 
 
@@ -119,9 +120,9 @@ def test_a_target_that_no_size_meets_is_refused():
 
 
 @pytest.mark.parametrize(("field", "arguments"), [
-    ("target_epsilon", {"target_epsilon": 0.0}),
-    ("target_epsilon", {"target_epsilon": math.inf}),
-    ("local_target", {"local_target": math.nan}),
+    ("epsilon", {"epsilon": 0.0}),
+    ("epsilon", {"epsilon": math.inf}),
+    ("local_epsilon", {"local_epsilon": math.nan}),
     ("delta", {"delta": 1.0}),
     ("colluders", {"colluders": -1}),
     ("colluders", {"colluders": 10}),
@@ -129,12 +130,12 @@ def test_a_target_that_no_size_meets_is_refused():
 ])  # fmt: skip
 def test_impossible_targets_are_refused_by_name(field, arguments):
     with pytest.raises(ConfigurationError, match=field):
-        plan(**{"cluster_size": 10, "target_epsilon": 1.0, **arguments})
+        plan(**{"cluster_size": 10, "epsilon": 1.0, **arguments})
 
 
 @pytest.mark.medium
 def test_more_classes_are_planned_by_the_bound_of_a_roster_without_losses():
-    planned = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=4.0, rule="all_answer")
+    planned = plan(cluster_size=30, epsilon=1.0, num_classes=3, local_epsilon=4.0, rule="all_answer")
     assert planned.holding_minimum is None
     assert planned.binding == "learner"
     assert planned.local_epsilon == local_epsilon(planned.flip_probability, 3)
@@ -142,6 +143,6 @@ def test_more_classes_are_planned_by_the_bound_of_a_roster_without_losses():
     assert (
         planned.flip_probability == planning.plan_roster(30, 1.0, 0.0, num_classes=3, rule="malicious").flip_probability
     )
-    local = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=0.1, rule="all_answer")
+    local = plan(cluster_size=30, epsilon=1.0, num_classes=3, local_epsilon=0.1, rule="all_answer")
     assert local.binding == "local"
     assert local.local_epsilon <= 0.1

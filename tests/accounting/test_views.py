@@ -9,16 +9,16 @@ from p2p_labeldp.accounting import cluster, coalition, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.planning import plan_roster
-from p2p_labeldp.accounting.views import roster_views, views, worst_of_clusters
+from p2p_labeldp.accounting.views import FullCluster, roster_views, views, worst_of_clusters
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedComposition
 
 
-def by_view(**question):
-    return {guarantee.view: guarantee for guarantee in views(**question)}
+def by_view(delta=None, colluders=(1,), **full):
+    return {guarantee.view: guarantee for guarantee in views(FullCluster(**full), delta=delta, colluders=colluders)}
 
 
 def test_a_cluster_has_four_views():
-    stated = views(cluster_size=20, flip_probability=0.1, rule="all_answer")
+    stated = views(FullCluster(cluster_size=20, flip_probability=0.1))
     assert [guarantee.view for guarantee in stated] == ["learner", "learner+1", "learner+all", "mates"]
     learner, with_colluder, everyone, members = stated
     assert learner.epsilon == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
@@ -76,7 +76,7 @@ def test_many_classes_publish_the_certified_bound():
 
 def test_a_cluster_of_one_has_no_default_delta():
     with pytest.raises(ClusterTooSmall):
-        views(cluster_size=1, flip_probability=0.1, rule="all_answer")
+        by_view(cluster_size=1, flip_probability=0.1)
     stated = by_view(cluster_size=1, flip_probability=0.1, delta=0.2)
     assert set(stated) == {"learner", "learner+all", "mates"}
 
@@ -89,10 +89,10 @@ def test_unsupported_combinations_are_errors():
         {"reports": 30, "colluders": (1,)},
     ):
         with pytest.raises(UnsupportedComposition):
-            views(cluster_size=20, flip_probability=0.1, **question)
-    assert views(cluster_size=20, flip_probability=0.1, reports=30, colluders=(), rule="all_answer")
+            by_view(cluster_size=20, flip_probability=0.1, **question)
+    assert by_view(cluster_size=20, flip_probability=0.1, reports=30, colluders=())
     with pytest.raises(ConfigurationError, match="exchange"):
-        views(cluster_size=20, flip_probability=0.1, exchange="gossip", rule="all_answer")
+        by_view(cluster_size=20, flip_probability=0.1, exchange="gossip")
 
 
 @pytest.mark.medium

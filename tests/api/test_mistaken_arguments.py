@@ -52,7 +52,6 @@ def said(call):
     [
         ("plan", {**CLUSTER, "epsilon": 1.0, "colluder_epsilon": 0.5}, ["colluder_epsilon"]),
         ("plan", {**CLUSTER, "epsilon": 1.0, "colluder_epsilon": 0.5, "colluders": 1}, []),
-        ("account", {**CLUSTER, "flip_probability": 0.1, "colluders": [1, 12]}, ["colluders"]),
         ("simulate", {"data": "iris", "classes": ["setosa", "virginica"]}, ["classes"]),
         ("simulate", {**OWN, "settings": {"data.name": "iris"}}, ["data.name"]),
         ("simulate", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),

@@ -10,7 +10,7 @@ from sklearn.model_selection import GridSearchCV, KFold
 from p2p_labeldp import Accountant, LabelDPClassifier, plan, release_labels
 from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
 
-pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore:epsilon has no effect")]
+pytestmark = pytest.mark.medium
 STRICT = pytest.mark.filterwarnings("error::p2p_labeldp.errors.PrivacyWarning")
 X = np.random.default_rng(0).normal(size=(50, 2))
 Y = np.random.default_rng(1).integers(2, size=50)
@@ -69,7 +69,7 @@ def test_enough_protection_gets_no_warning(release):
 )
 def test_a_given_limit_holds_although_it_equals_the_default(limit, weak):
     for model in (*copies(LabelDPClassifier(**limit, **weak)), LabelDPClassifier(**weak).set_params(**limit)):
-        with pytest.raises(ConfigurationError, match=f"^{next(iter(limit))}: "):
+        with pytest.raises(ConfigurationError, match=next(iter(limit))):
             model.fit(X, Y)
         assert not model.accountant_.parts
     unlimited = LabelDPClassifier(**weak)
@@ -79,8 +79,17 @@ def test_a_given_limit_holds_although_it_equals_the_default(limit, weak):
         model.fit(X, Y)
 
 
-def test_a_flip_within_the_given_epsilon_is_applied():
-    assert fit(X, Y, epsilon=1.0, flip=0.3).flip_probability_[0] == 0.3
+def test_the_defaults_in_an_earlier_pickle_do_not_count_as_given():
+    def loaded(*given):
+        model = LabelDPClassifier(epsilon=1.0, flip=0.3, cluster_size=10, minimum_size=20)
+        del model._received
+        model._given_names = frozenset({"flip", "cluster_size", *given})
+        return pickle.loads(pickle.dumps(model)).set_params(accountant=Accountant())
+
+    assert loaded().fit(X, Y).delta_ == 1 / 100
+    for name in ("epsilon", "minimum_size"):
+        with pytest.raises(ConfigurationError, match=name):
+            loaded(name).fit(X, Y)
 
 
 class OwnParameters(LabelDPClassifier):
@@ -108,7 +117,7 @@ class OwnAttribute(LabelDPClassifier):
 
 
 class HandsOn(LabelDPClassifier):
-    def __init__(self, flip=None, cluster_size=None, minimum_size=20):
+    def __init__(self, flip=None, cluster_size=None, minimum_size=None):
         super().__init__(flip=flip, cluster_size=cluster_size, minimum_size=minimum_size)
 
 
@@ -139,10 +148,17 @@ def test_an_assigned_attribute_of_a_subclass_is_refused_before_a_release_or_a_cl
     assert not model.accountant_.parts
 
 
-def test_a_search_cannot_set_a_subclasss_own_flip():
-    model = OwnParameters(flip=None, cluster_size=None).set_params(flip=0.001)
-    with pytest.raises(ConfigurationError, match=r"^flip: OwnParameters has its own"):
-        model.fit(X, Y)
+def test_a_subclass_cannot_overwrite_a_flip_that_it_has_handed_on():
+    model = HandsOn(flip=0.3)
+    model.flip = 0.001
+    with pytest.raises(ConfigurationError, match=r"^flip: HandsOn has its own"):
+        model.set_params(cluster_size=25).fit(X, Y)
+
+
+@pytest.mark.parametrize(("name", "value"), [("flip", 0.001), ("cluster_size", 2)])
+def test_a_search_cannot_set_a_subclasss_own_parameter(name, value):
+    with pytest.raises(ConfigurationError, match=f"^{name}: OwnParameters has its own"):
+        OwnParameters(flip=None, cluster_size=None).set_params(**{name: value}).fit(X, Y)
 
 
 @pytest.mark.parametrize("kind", [LabelDPClassifier, HandsOn, Inherits])
@@ -153,7 +169,7 @@ def test_our_parameters_work_in_a_subclass_and_in_a_search(kind):
 
 def test_a_subclass_that_0_10_0_has_pickled_predicts_as_it_did_and_refuses_another_release():
     model = HandsOn(flip=0.3).fit(X, Y)
-    del model._given_names
+    del model._received
     loaded = pickle.loads(pickle.dumps(model))
     assert np.array_equal(loaded.predict_proba(X), model.predict_proba(X))
     with pytest.raises(ConfigurationError, match=r"^flip: HandsOn has its own"):

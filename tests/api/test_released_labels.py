@@ -6,7 +6,7 @@ import pytest
 from p2p_labeldp import Accountant, LabelDPClassifier, release_labels
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.api import group_sizes
-from p2p_labeldp.errors import ClusterTooSmall
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 
 pytestmark = pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")
 
@@ -44,7 +44,7 @@ def test_a_known_seed_and_other_releases_are_still_shown():
 
 
 def test_the_flips_of_such_a_release_can_be_reported_again():
-    spent = release_labels(X, Y, groups=GROUPS, adversary="malicious").accountant
+    spent = release_labels(X, Y, groups=GROUPS, adversary="malicious", tolerated_loss=0).accountant
     spent.labels(cluster_size=25, epsilon=1.0, rule="all_answer", fresh=False)
     assert [part.rounds for part in spent.parts] == [2]
 
@@ -57,9 +57,11 @@ def test_groups_of_one_row_are_counted_and_named_before_any_release():
     assert not spent.parts
 
 
-def test_fitted_clusters_of_one_row_get_their_own_remedy():
-    with pytest.raises(ClusterTooSmall, match="only one row in 50 clusters; give a minimum_size of 2"):
+def test_no_fitted_cluster_can_have_one_row():
+    with pytest.raises(ConfigurationError, match=r"^minimum_size: 1 given; .* from 2 to"):
         release_labels(X, Y, clusters=50, minimum_size=1)
+    with pytest.raises(ClusterTooSmall, match="use more rows"):
+        release_labels(X[:1], Y[:1], classes=[0, 1])
 
 
 @pytest.mark.parametrize(("rule", "limit"), [(Rule.MALICIOUS, 4095), (Rule.CURIOUS, 10_000), (Rule.ALL_ANSWER, 10_000)])

@@ -116,6 +116,7 @@ EXCEPTIONS = {
         ("experiment.config_checks.check_supported", "--engine engine=", f"compare compare() {DEPLOYING}"),
         ("experiment.config_checks._MINIMUM_SIZE", "clusters.minimum_size", "measure"),
         ("mechanisms.kinds.named", "--mechanism mechanism=", f"verify account() federate() run() sweep() {DEPLOYING}"),
+        ("mechanisms.kinds.named", "--mechanism", "account"),
         ("optional.updates.masking.checked", "--engine engine=", DEPLOYING),
     ],
     "the caller uses this code, but not this text": [

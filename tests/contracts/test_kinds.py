@@ -183,7 +183,7 @@ def test_each_mechanism_of_the_table_works_at_each_entry_point(key, add_file, ca
         with pytest.raises(ConfigurationError, match="mechanism: 'none' given"):
             release_labels(X, Y, mechanism=key)
         return
-    fitted = LabelDPClassifier(mechanism=key, random_state=0).fit(X, Y)
+    fitted = LabelDPClassifier(mechanism=key, tolerated_loss=0, random_state=0).fit(X, Y)
     assert fitted.epsilon_ == epsilon
     assert fitted.accountant_.kind != "claimed"
     assert ("curator" in repr(fitted.accountant_)) == (kind.trusted == "a curator")

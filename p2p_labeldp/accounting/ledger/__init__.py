@@ -1,7 +1,7 @@
 """Adds up different releases of the same labels.
 
 - ``releases``: kinds of releases, with their guarantee against every adversary
-- ``label_rounds``: rounds of flipped labels
+- ``label_rounds``: rounds of flipped labels; ``worst_case``: the labels at which one cluster reaches its epsilon
 - ``peer_ids``: the ids of the labels' owners, compared by value
 - ``history``: which label was in which releases
 - ``worst_label``: the largest privacy loss of a label, if saved accounts have forgotten the ids

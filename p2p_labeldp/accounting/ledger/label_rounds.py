@@ -22,7 +22,7 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.ranges import check_count, check_flip
 from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.views import PERMUTE, RESAMPLE, views
+from p2p_labeldp.accounting.views import PERMUTE, RESAMPLE, FullCluster, views
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -170,18 +170,15 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return planning.roster_epsilon(
                 *_roster_arguments(members), delta, colluders, num_classes=self.num_classes, rule=members.rule
             )
-        guarantees = views(
+        full = FullCluster(
             cluster_size=members.size,
             flip_probability=members.flip_probability,
-            delta=delta,
-            colluders=(colluders,),
-            exchange=self.exchange,
             num_classes=self.num_classes,
+            exchange=self.exchange,
             reports=self.reports,
             rounds=self.rounds,
-            rule=Rule.ALL_ANSWER,
         )
-        return guarantees[min(colluders, 1)].epsilon
+        return views(full, delta=delta, colluders=(colluders,))[min(colluders, 1)].epsilon
 
     def _delta(self, members: Members, colluders: int | None, epsilon: float) -> float:
         if colluders is None or colluders >= members.size:

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.output.answers import refusing
 from p2p_labeldp.common_settings import ADVERSARY
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.accounting.rule import Rule
@@ -29,14 +33,23 @@ ToleratedLoss = Annotated[
 ]
 
 
-def completed(adversary: str | None, tolerated_loss: float | None) -> tuple[Rule, float | None]:
-    """Returns the rule and the tolerated loss. If only one option is given, the other gets the default of a local run.
+@contextmanager
+def naming_options() -> Iterator[None]:
+    """Makes the errors of the functions ``plan`` and ``account`` name the options of their commands."""
+    with refusing("adversary", "leaving", "local_epsilon"):
+        try:
+            yield
+        except ClusterTooSmall as exc:
+            raise ConfigurationError(
+                "required for a cluster of 1: the default 1/s^2 would be 1, which guarantees nothing", field="delta"
+            ) from exc
 
-    If neither is given, the command describes a cluster in which all members take part, and the loss is None.
-    """
-    from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
-    from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
 
-    rule, loss = resolve_rule_and_loss(None, adversary, tolerated_loss)
-    warn_of_wasted_noise(loss, rule.adversary)
-    return rule, loss
+def pool_record(rule: Rule, holding_minimum: int | None, tolerated_loss: float | None) -> dict[str, Any]:
+    """Returns the keys of ``--json`` about the pool; none if all members answer. ``tolerated_loss`` is the option."""
+    from p2p_labeldp.accounting.rule_arguments import tolerated_loss_under
+
+    if not rule.pool:
+        return {}
+    loss = tolerated_loss_under(rule, tolerated_loss)
+    return {"holding_minimum": holding_minimum, "tolerated_loss": loss, "adversary": rule.adversary}

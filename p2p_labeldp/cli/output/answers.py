@@ -8,14 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.defaults import MAX_ACCOUNTED_SIZE
-from p2p_labeldp.errors import (
-    ClusterTooSmall,
-    ConfigurationError,
-    UnsupportedComposition,
-    check_integer,
-    renaming_field,
-)
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedComposition, renaming_field
 from p2p_labeldp.results import json_text
 
 if TYPE_CHECKING:
@@ -47,8 +40,6 @@ OPTIONS = {
 }
 """Option that sets each parameter, for error messages."""
 
-MAX_CLUSTER_SIZE = MAX_ACCOUNTED_SIZE
-LEAST_FLIP = 1e-300
 EVERYONE = "the learner and all other peers, also malicious ones"
 """Adversary of a local guarantee."""
 
@@ -73,35 +64,6 @@ def refuse_given(options: Mapping[str, Any], message: str) -> None:
     for name, option in options_of(options).items():
         if options[name] is not None:
             raise ConfigurationError(message, field=option)
-
-
-def delta_of(size: int, delta: float | None) -> float:
-    """Checks and returns the given delta. The default is 1/s^2 for a cluster of size s."""
-    from p2p_labeldp.accounting.planning import roster_delta
-    from p2p_labeldp.accounting.ranges import check_delta
-
-    if delta is None and size == 1:
-        raise ConfigurationError(
-            "required for a cluster of 1: the default 1/s^2 would be 1, which guarantees nothing", field="delta"
-        )
-    return roster_delta(size) if delta is None else check_delta(delta)
-
-
-def check_size(size: int) -> int:
-    """Checks and returns a cluster size: 1 to ``MAX_CLUSTER_SIZE``, so that accounting takes only seconds."""
-    return check_integer(size, "cluster_size", least=1, most=MAX_CLUSTER_SIZE)
-
-
-def check_flip(flip: float) -> float:
-    """Refuses a positive flip probability so small that products with it underflow. Checks no other limit."""
-    if 0 < flip < LEAST_FLIP:
-        raise ConfigurationError(f"{flip} given; it must be 0 or at least {LEAST_FLIP}", field="flip_probability")
-    return flip
-
-
-def check_colluders(colluders: int, size: int) -> int:
-    """Returns ``colluders`` if it is 0 to ``size`` - 1, so that a member remains to be protected. Otherwise raises."""
-    return check_integer(colluders, "colluders", least=0, most=size - 1)
 
 
 def to_json(record: Mapping[str, Any]) -> str:

@@ -117,15 +117,8 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
             split = configured_data.split_of(self.config, seed=None)
         config = preparation.with_deployed_adversary(self.config)
         table_rows = self.table_rows or None
-        local = preparation.prepare_for(
-            PeerOrigin.INDEPENDENT,
-            config,
-            engine="processes",
-            seed=None,
-            split=split,
-            clustered=known,
-            table_rows=table_rows,
-        )
+        given = preparation.GivenRows(split=split, clustered=known, table_rows=table_rows)
+        local = preparation.prepare_for(PeerOrigin.INDEPENDENT, config, given, engine="processes", seed=None)
         if table_rows is None and config.policy.enrolment_key is not None:  # only the peers of ``deploy`` can join
             local = replace(local, table_rows=None)
         unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
@@ -437,7 +430,7 @@ def prepare_deployed(
     if signed is not None:
         features = configured_data.split_of(config, seed=seed).train_features
         kept = fitted_clusters.kept(signed, features, config.clusters, peers=config.exchange.quorum or len(features))
-    return preparation.prepare_for(origin, config, engine="processes", seed=seed, clustered=kept)
+    return preparation.prepare_for(origin, config, preparation.GivenRows(clustered=kept), engine="processes", seed=seed)
 
 
 def _without_limit_on_processes(config: Config) -> Config:

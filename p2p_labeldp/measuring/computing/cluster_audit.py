@@ -20,8 +20,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting import cluster, one_pool
-from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.views import views
+from p2p_labeldp.accounting.views import FullCluster, views
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import caveats, many_classes, peer_checks, pools
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
@@ -198,7 +197,8 @@ class ClusterAudit:
         """Like ``of_resampling``, for more than two classes on the population engine. ``epsilon`` is an upper bound."""
         delta = audits.default_delta(self.size) if self.delta is None else self.delta
         at: dict[str, Any] = {"flip_probability": flip, "delta": delta}
-        stated = views(cluster_size=self.size, num_classes=classes, colluders=(), rule=Rule.ALL_ANSWER, **at)[0].epsilon
+        full = FullCluster(cluster_size=self.size, flip_probability=flip, num_classes=classes)
+        stated = views(full, delta=delta, colluders=())[0].epsilon
         engine = self._engine(flip, classes=classes)
         counts = self._count_reports(engine, many_classes.neighbours(self.size), many_classes.counts_of)
         rounds = engine.draw_rounds(

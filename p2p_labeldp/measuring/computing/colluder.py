@@ -5,7 +5,7 @@ import msgspec
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.planning import RosterPlan, roster_delta
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.views import roster_views, views
+from p2p_labeldp.accounting.views import FullCluster, roster_views, views
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.row import Row
 
@@ -14,10 +14,8 @@ def guarantee(settings: MeasureSettings, size: int, flip: float, *, delta: float
     """Returns the guarantee against the learner and one colluder, by default at the larger delta of ``views``."""
     pool = settings.pool_at(size)
     if pool is None:
-        ideal = views(
-            cluster_size=size, flip_probability=flip, delta=delta, num_classes=settings.classes, rule=Rule.ALL_ANSWER
-        )
-        return ideal[1]
+        full = FullCluster(cluster_size=size, flip_probability=flip, num_classes=settings.classes)
+        return views(full, delta=delta)[1]
     rule = Rule.of(settings.adversary_at(size) or settings.config.exchange.adversary or "curious")
     # Peers can leave a measured cluster only if it has two classes, which is the default of a plan.
     plan = RosterPlan(size=size, delta=roster_delta(size), holding_minimum=pool, flip_probability=flip, rule=rule)

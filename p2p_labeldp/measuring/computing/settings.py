@@ -311,5 +311,5 @@ def planned_flip(config: Config, size: int, classes: int = 2) -> float:
             size, pool, target, roster_delta(size), rule=Rule.CURIOUS
         )  # the same for both learners
     return targets.plan(
-        cluster_size=size, target_epsilon=target, num_classes=classes, rule=Rule.ALL_ANSWER
+        targets.Targets(epsilon=target), cluster_size=size, num_classes=classes, rule=Rule.ALL_ANSWER
     ).flip_probability

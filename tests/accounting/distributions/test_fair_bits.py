@@ -9,7 +9,7 @@ from support import depth
 from p2p_labeldp.accounting import cluster, shuffle
 from p2p_labeldp.accounting.distributions import exact_loss, fair_bits
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
-from p2p_labeldp.accounting.views import views
+from p2p_labeldp.accounting.views import FullCluster, views
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
@@ -42,7 +42,7 @@ def test_without_fair_bits_the_flip_alone_protects(flip, epsilon):
 
 
 def test_the_largest_clusters_get_a_bound_that_says_so():
-    learner = views(cluster_size=10**9, flip_probability=0.1, colluders=(), rule="all_answer")[0]
+    learner = views(FullCluster(cluster_size=10**9, flip_probability=0.1), colluders=())[0]
     assert learner.method == "bound: resampling"
     assert 0 < learner.epsilon < 2e-3
     assert cluster.profile(cluster_size=10**9, flip_probability=0.1, epsilons=[learner.epsilon])[0].delta <= 1e-18
@@ -59,8 +59,6 @@ def test_a_thousand_rounds_of_the_same_flips_cost_as_much_as_a_shuffle():
 
 
 def test_many_rounds_with_rare_flips_get_the_epsilon_of_a_shuffle():
-    stated = views(
-        cluster_size=10_000, flip_probability=0.001, rounds=1000, delta=1e-4, colluders=(), rule="all_answer"
-    )[0]
+    stated = views(FullCluster(cluster_size=10_000, flip_probability=0.001, rounds=1000), delta=1e-4, colluders=())[0]
     assert stated.method.startswith("bound")
     assert stated.epsilon == shuffle.epsilon(cluster_size=10_000, flip_probability=0.001, delta=1e-4)
