@@ -55,7 +55,7 @@ def sizes(given: argparse.Namespace) -> Iterator[bool]:
     first = time.process_time()
     for size in (8, 64, 512, 4096):
         start = time.process_time()
-        (row,) = p2p_labeldp.measure(sizes=[size], flip_probability=0.1).rows
+        (row,) = p2p_labeldp.measure(sizes=[size], flip_probability=0.1, trials=20_000).rows
         low, middle, high, exact = (
             row.epsilon_measured_low,
             row.epsilon_measured,

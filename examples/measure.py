@@ -19,7 +19,7 @@ FIGURE = Path("runs", "cluster-sizes.png")
 
 
 def main() -> None:
-    measurement = measure("breast-cancer", sizes=[8, 16, 32, 64, 128], flip=0.1, seed=0)
+    measurement = measure("breast-cancer", sizes=[8, 16, 32, 64, 128], flip=0.1, trials=20_000, seed=0)
 
     print("cluster size  exact epsilon  measured epsilon  accuracy")
     for row in measurement.rows:

@@ -100,8 +100,8 @@ it.
 
 - **Private updates keep to what you gave for labels.** Without an ε of their own, they take a smaller
   `mechanism.target_epsilon`, and refuse a flip probability. `policy.epsilon` and `policy.local_epsilon` lower the ε of
-  a report and the budget, except in `deploy`, whose peers enforce these limits. An `updates.sigma` that is too small
-  for a given ε is raised.
+  a report and the budget, except in `deploy`, whose peers enforce these limits. If you gave those values too, and they
+  exceed a limit, that is an error. So is an `updates.sigma` that is too small for a given central ε.
 - **A round of labels publishes the features**, so a private one refuses keys of `[updates]`, unless they stand in a
   file that also has a key of `[mechanism]`, `[clusters]` or `[learner]`. It then warns. A single cluster does not count
   as such a key.

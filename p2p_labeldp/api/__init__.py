@@ -1,8 +1,8 @@
 """The Python interface: the functions, ``Accountant`` and the classifier.
 
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
-- ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
-  and ``common_arguments`` those that stand for keys
+- ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` makes the request of a job
+  from the data arguments, and ``common_arguments`` reads those that stand for keys
 - ``argument_hints``: the key that an unknown argument can mean; ``seeds`` reads ``seed`` and ``random_state``
 - ``release_checks``: refuses features, groups and orders of rows that reveal labels; ``public_columns`` reads ``X`` for
   it, ``telling_order`` finds such orders, and ``explained_groups`` the groups that reveal only what the features do too

@@ -10,12 +10,9 @@ from typing import Any
 
 from p2p_labeldp import config
 from p2p_labeldp.common_settings import EPSILON, LOSS, PEERS, SETTINGS
-from p2p_labeldp.config import protection
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.fields import dotted, fields
 from p2p_labeldp.config.origins import KEYS
-from p2p_labeldp.config.resolved import Resolved
-from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, reworded, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
@@ -98,19 +95,6 @@ def _flattened(section: Mapping[str, Any], path: str) -> Iterator[tuple[str, Any
 def is_given(value: object) -> bool:
     """Returns whether the caller gave an argument whose default is None, or a ``Default`` of any type."""
     return value is not None and not isinstance(value, Default | DefaultShare | DefaultText)
-
-
-def warn(sentence: str) -> None:
-    """Warns the caller, with arguments in place of options."""
-    warn_caller([for_python(sentence)], UserWarning)
-
-
-def check_keys(resolved: Resolved, use: Use) -> None:
-    """Warns the caller of conflicts and of the given keys that have no effect, or refuses them."""
-    for sentence in protection.check(resolved, use):
-        warn(sentence)
-    for sentence in resolved.notes:
-        warn(sentence)
 
 
 def warn_of_unused(reason: str, **arguments: object) -> None:

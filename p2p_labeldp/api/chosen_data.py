@@ -1,4 +1,4 @@
-"""Converts the data arguments of the Python functions into a configuration and a table.
+"""Converts the data arguments of the Python functions into the ``JobRequest`` that a command would give them.
 
 The data can be rows with their labels (``X`` and ``y``), a table with the name of its column of labels (``data`` and
 ``label``), or a configuration (``data``). Whatever comes by position arrives as ``X``, so its type says what it is.
@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from p2p_labeldp import config as configs
-from p2p_labeldp.api.arguments import dotted_settings, is_given, warn_of_unused
+from p2p_labeldp.api.arguments import dotted_settings, warn_of_unused
 from p2p_labeldp.api.frames import as_frame, check_row_order
 from p2p_labeldp.config import sources
 from p2p_labeldp.config.changes import ConfigChange
@@ -29,6 +29,8 @@ from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
+from p2p_labeldp.experiment.listener import JobListener
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.user_io.plain_values import resolve_path
 
 _SOURCE_OF_DATA = ("data.name", "data.csv")
@@ -83,16 +85,32 @@ class DataArguments:
             )
         return {key: value for key, value in values.items() if self.X is None or key != LABEL}
 
-    def resolved(
+    def request(
         self,
         changes: list[ConfigChange],
         job: str,
+        listener: JobListener,
         *,
         classes: Sequence[Any] | None = None,
         seed: int | None = None,
         engine: str | None = None,
-    ) -> Resolved:
-        """Returns the settings of a call of the ``job``, which is a name in ``ENTRY_POINTS``."""
+    ) -> JobRequest:
+        """Returns the request of a call of the ``job``, a name in ``ENTRY_POINTS``. It reads no table in a file."""
+        source, changes = self._source_and_changes(changes, classes)
+        resolved = resolve(source, changes, ENTRY_POINTS[job].on(engine), seed=seed)
+        left_out = () if self.X is None else left_out_of(self.X, resolved, label=self.label)
+        return JobRequest(
+            settings=resolved,
+            table=None if self.X is None else self._table(resolved, classes, left_out),
+            removed_columns=left_out,
+            table_argument="X" if self.X is not None and self.label is None else "data",
+            configuration_name=self.file if isinstance(self.file, str) else None,
+            listener=listener,
+        )
+
+    def _source_and_changes(
+        self, changes: list[ConfigChange], classes: Sequence[Any] | None
+    ) -> tuple[sources.ConfigSource, list[ConfigChange]]:
         if self.table_file is not None:
             source = sources.of_table()
             changes = [
@@ -112,13 +130,10 @@ class DataArguments:
             changes = [*changes, ConfigChange.of("data.classes", _names(classes), "classes")]
         elif self.X is None:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
-        return resolve(source, changes, ENTRY_POINTS[job].on(engine), seed=seed)
+        return source, changes
 
-    def table(self, resolved: Resolved, classes: Sequence[Any] | None = None) -> UserTable | None:
-        """Returns the table of the caller's rows. A table in a file is not read here."""
-        if self.X is None:
-            return None
-        features = without_left_out(self.X, resolved, label=self.label)
+    def _table(self, resolved: Resolved, classes: Sequence[Any] | None, left_out: Sequence[str]) -> UserTable:
+        features = _without(self.X, left_out)
         removed = None
         if features is not self.X:
             removed = self.X[[name for name in dict.fromkeys(self.X.columns) if name not in features.columns]]
@@ -157,7 +172,10 @@ def kept_in(features: Any, resolved: Resolved) -> tuple[str, ...]:
 
 def without_left_out(features: Any, resolved: Resolved, *, label: str | None = None) -> Any:
     """Returns a caller's rows without the columns of ``left_out_of``."""
-    left_out = set(left_out_of(features, resolved, label=label))
+    return _without(features, left_out_of(features, resolved, label=label))
+
+
+def _without(features: Any, left_out: Sequence[str]) -> Any:
     if not left_out:
         return features
     return features[[name for name in dict.fromkeys(features.columns) if str(name) not in left_out]]
@@ -187,7 +205,7 @@ def left_out_of(features: Any, resolved: Resolved, *, label: str | None = None) 
 
 
 def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None = None) -> DataArguments:
-    """Finds out what the arguments of these names hold. ``usual`` is the default of ``data``, if it has one.
+    """Finds out what the arguments of these names hold. ``usual`` is the configuration of a call without data.
 
     Raises:
         ConfigurationError: The data are given twice, or a table has no ``label``, or no such column.
@@ -196,8 +214,9 @@ def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None =
         raise ConfigurationError(f"{reprlib.repr(y)} given; to name the column of the labels, give label=", field="y")
     X, data = as_frame(X), as_frame(data)
     check_row_order(y, data if X is None else X, "y")
-    names_usual_data = isinstance(data, str) and data == usual
-    if X is not None and (not is_given(data) or (y is not None and names_usual_data)):
+    if X is None and data is None and usual is not None:
+        return replace(_of_file(usual, y, label), is_default=True)
+    if X is not None and y is not None and isinstance(data, str) and data == usual:
         data = None
     if X is not None and (isinstance(X, str | os.PathLike) or label is not None):
         if data is not None:
@@ -214,7 +233,7 @@ def data_arguments(X: Any, y: Any, data: Any, label: Any, *, usual: str | None =
             f"{reprlib.repr(data)} given; a name, a path or a data frame is needed; give arrays as X and y",
             field="data",
         )
-    return _of_file(data, y, label) if is_given(data) else replace(_of_file(str(data), y, label), is_default=True)
+    return _of_file(data, y, label)
 
 
 def _of_frame(frame: Any, label: Any) -> DataArguments:

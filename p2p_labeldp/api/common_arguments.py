@@ -70,17 +70,17 @@ def conditions_of(given: Mapping[str, float]) -> Conditions:
     return resolve(WITHOUT_DATA, changes_of(None, given), ENTRY_POINTS["load"]).config.conditions
 
 
-def engine_for(resolved: Resolved, engine: str) -> str:
-    """Returns the engine of the caller or of a saved run. Otherwise a bad network gets ``virtual``."""
+def engine_for(resolved: Resolved, engine: str | None) -> str:
+    """Returns the engine of the caller or of a saved run. Otherwise it is ``population``, or ``virtual`` for faults."""
     config = resolved.config
-    if is_given(engine):
+    if engine is not None and is_given(engine):
         return engine
     if is_run_by_peers(config) and (saved := repeats.engine_of(resolved)):
         return saved
-    refused = unused_keys.refused_keys(config, Use(resolved.entry.command, engine=engine))
+    refused = unused_keys.refused_keys(config, Use(resolved.entry.command, engine="population"))
     has_loss = any(change.name in LOSS.names for change in resolved.changes)  # also 0, so that a sweep has one engine
     has_faults = config.conditions.leaving > 0 or any(key.startswith("conditions.") for key in refused)
-    return "virtual" if has_loss or has_faults else str(engine)
+    return "virtual" if has_loss or has_faults else "population"
 
 
 def _refuse_estimator(model: object) -> None:

@@ -16,7 +16,7 @@ from typing import Any, Protocol
 import numpy as np
 
 from p2p_labeldp.api import array_warnings, public_table, round_kinds
-from p2p_labeldp.api.arguments import check_keys, knows_keys
+from p2p_labeldp.api.arguments import knows_keys
 from p2p_labeldp.api.chosen_data import kept_in, left_out_of, without_left_out
 from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
@@ -39,6 +39,7 @@ from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest
 from p2p_labeldp.protocol.manifest import Manifest
@@ -199,7 +200,7 @@ async def open_round(
     changes = changes_of(settings, None, **noise, **sizes, adversary=adversary, model=model)
     with naming_arguments():
         resolved = resolve(_DATA, changes, ENTRY_POINTS["learner"])
-        check_keys(resolved, Use("learner", resolved.entry.pipeline or "labels", source="features"))
+        JobRequest(settings=resolved).check_keys(Use("learner", resolved.entry.pipeline or "labels", source="features"))
         used = without_left_out(features, resolved)
         kind: OpeningKind = round_kinds.load(resolved.entry.pipeline or "labels", "open_round")
         source = ArraySource(kind, used, classes, resolved, kept_in(used, resolved))

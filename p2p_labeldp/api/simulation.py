@@ -2,6 +2,7 @@
 
 import reprlib
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal, cast
 
@@ -14,8 +15,8 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import class_values, release_checks
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import DefaultText, own_errors, warn_of_unused
-from p2p_labeldp.api.chosen_data import Frame, data_arguments, left_out_of
+from p2p_labeldp.api.arguments import own_errors, warn_of_unused
+from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
 from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, check_given_minimum, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
@@ -27,7 +28,7 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import cluster_remarks
-from p2p_labeldp.experiment.request import JobRequest
+from p2p_labeldp.experiment.listener import JobListener
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.own_code import own_mechanism
@@ -37,7 +38,6 @@ from p2p_labeldp.user_io.remedies import for_python
 
 type Engine = Literal["population", "virtual", "processes"]
 type Predictions = Literal["text", "as given"]
-_POPULATION = cast("Engine", DefaultText("population"))
 _CLUSTER_KEYS = (CLUSTERS.key, CLUSTER_SIZE.key, MINIMUM_SIZE)
 
 
@@ -62,7 +62,7 @@ def simulate(
     test_size: float | None = None,
     model: str | None = None,
     method: LearnerMethod | None = None,
-    engine: Engine = _POPULATION,
+    engine: Engine | None = None,
     seed: Seed = None,
     random_state: Seed = None,
     labels: Predictions = "as given",
@@ -110,9 +110,9 @@ def simulate(
             gives probabilities of the true class. Default: as ``data`` says; otherwise ``risk`` for your own rows where
             it suits, and ``plain`` for a built-in data set. ``result.learner`` names the method that was used, and says
             whether the fit converged.
-        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. If it is not given,
-            a round with ``conditions`` runs on ``virtual``. If peers only leave, ``population`` gives the same reports
-            much sooner, but no ``messages``.
+        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. Default:
+            ``population``, or ``virtual`` for a round with ``conditions``. If peers only leave, ``population`` gives
+            the same reports much sooner, but no ``messages``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
         random_state: Another name of ``seed``.
@@ -148,7 +148,8 @@ def simulate(
             " column as label=",
             field="labels",
         )
-    experiment.check_engine(engine)
+    if engine is not None:
+        experiment.check_engine(engine)
     run_seed = seed_of(one_value(seed=seed, random_state=random_state))
     source = data_arguments(X, y, data, label)
     X, y = source.X, source.y
@@ -176,8 +177,8 @@ def simulate(
     # Build the configuration from the data and the arguments.
     unused = [change for change in changes if groups is not None and change.key in _CLUSTER_KEYS]
     changes = [change for change in changes if change not in unused]
-    resolved = source.resolved(changes, "run", classes=classes, seed=run_seed, engine=engine)
-    table = source.table(resolved, classes)
+    request = source.request(changes, "run", JobListener(), classes=classes, seed=run_seed, engine=engine)
+    resolved, table = request.settings, request.table
     group_names: list[Any] = []
     if groups is not None:
         table, group_names = with_groups(table, groups, X, y, is_private=run_seed is None)
@@ -185,16 +186,10 @@ def simulate(
     engine = _engine_for(resolved, kind, engine)
     if table is not None and run_seed is None:
         release_checks.check_copies(X, y, keep=resolved.config.data.keep)
-    request = JobRequest(
-        settings=resolved,
-        table=table,
-        removed_columns=() if X is None else left_out_of(X, resolved, label=source.label),
-        table_argument="X" if source.label is None and table else "data",
-    )
     clustered = None
     if table is not None and groups is not None:
         config, clustered = as_clusters(resolved.config, table, group_names, engine=engine, seed=run_seed)
-        request = request.with_config(config)
+        request = replace(request, table=table).with_config(config)
         for change in unused:
             if resolved.is_private and change.key == MINIMUM_SIZE:
                 check_given_minimum(np.bincount(clustered.clusters), change.value)
@@ -234,9 +229,10 @@ def _remark_on_clusters(run: experiment.Run, *, count_is_given: bool) -> str:
     return for_python(cluster_remarks.remark(run.config, sizes, reports.features, count_is_given=count_is_given))
 
 
-def _engine_for(resolved: Resolved, kind: Kind, engine: Engine) -> Engine:
+def _engine_for(resolved: Resolved, kind: Kind, engine: Engine | None) -> Engine:
     chosen = cast("Engine", engine_for(resolved, engine))
-    if chosen != engine and kind.key not in mechanism_guarantees.RUN_BY_PEERS:  # no engine could run this
+    is_replaced = chosen != (engine or "population")
+    if is_replaced and kind.key not in mechanism_guarantees.RUN_BY_PEERS:  # no engine could run this
         raise ConfigurationError(
             f"{kind.key!r} given with a bad network, but it sends no messages; leave one of them out", field="mechanism"
         )

@@ -1,22 +1,45 @@
-"""The function ``sweep``, and the steps that it shares with the command."""
+"""The function ``sweep``, which the command of that name calls too."""
 
 import reprlib
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
-from p2p_labeldp.api.arguments import own_errors, warn
+from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of
 from p2p_labeldp.config import grid
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import configured_data
+from p2p_labeldp.experiment.listener import JobListener
 from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.series.records import as_result
 from p2p_labeldp.sweeping.computing import runs, saved_runs, varied_tables
 from p2p_labeldp.sweeping.computing.plan import SweepPlan, plan_of
 from p2p_labeldp.sweeping.output import captions, result_files, settings_file
 from p2p_labeldp.sweeping.result import Sweep
+
+
+class SweepListener(JobListener):
+    """Also hears of the runs of a sweep, and of its files."""
+
+    def running(self, plan: SweepPlan) -> AbstractContextManager[None]:
+        """Hears that the block runs what is not saved, and writes the files."""
+        return nullcontext()
+
+    def run_is_done(self, done: int, missing: int) -> None:
+        """Hears the number of new runs so far, and of all that were missing."""
+
+    def all_are_done(self, result: Sweep) -> None:
+        """Hears the result, before the table and the figure are written."""
+
+    def files_are_written(self, files: Sequence[Path]) -> None:
+        """Hears of the main files."""
+
+    def some_have_failed(self, text: str) -> None:
+        """Hears of the points that do not suit the data. Their rows have the reason too."""
+        self.warn(text)
 
 
 @own_errors
@@ -63,65 +86,49 @@ def sweep(
     if not isinstance(vary, Mapping) or not vary:
         raise ConfigurationError(f"{reprlib.repr(vary)} given; use {{'loss': [0, 0.1]}}, say", field="vary")
     varied = grid.varied_values(vary.items())
-    source = data_arguments(None, None, data, label)
-    if source.file is None and varied.keys() & {"data.name", "data.csv"}:
-        raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
-    changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
-    first = source.resolved(changes, "sweep", seed=seed, engine=engine)
-    plan = plan_of(grid.Grid.of(first, varied, seed=seed, trials=trials), engine, table=source.table(first))
-    for prefix, config in varied_tables.each(plan.grid).items():
-        JobRequest(settings=first, table=plan.table_for(config)).with_config(config).check_table(prefix)
-    done = _run(plan, None if out is None else Path(out), jobs=jobs, dask=dask)
-    if failures := captions.failures(done):
-        warn(failures)
-    return done
+    if isinstance(data, JobRequest):
+        request: JobRequest = data
+    else:
+        source = data_arguments(None, None, data, label)
+        if source.file is None and varied.keys() & {"data.name", "data.csv"}:
+            raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
+        changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
+        request = source.request(changes, "sweep", SweepListener(), seed=seed, engine=engine)
+    listener = request.listener
+    assert isinstance(listener, SweepListener)
 
-
-def _run(plan: SweepPlan, out: Path | None, *, jobs: int, dask: str | None) -> Sweep:
+    points = grid.Grid.of(request.settings, varied, seed=seed, trials=trials)
+    for prefix, config in varied_tables.each(points).items():
+        with varied_tables.naming(prefix), listener.reading_table(prefix):
+            request.with_config(config).check_table(prefix)
+    with listener.step("checking the settings"):
+        plan = plan_of(points, engine, request)
+    directory = None if out is None else Path(out)
     try:
-        finished = run_and_save(plan, out, jobs=jobs, dask=dask)
-        if finished.write_error is not None:
-            raise finished.write_error
+        with listener.running(plan):
+            done = _run_and_save(plan, directory, listener, jobs=jobs, dask=dask, command=request.command_line)
     except OSError as exc:
         if out is not None:
             exc.add_note("The finished runs are saved, so the same call continues.")
         raise
-    return finished.result
+    if failures := captions.failures(done):
+        listener.some_have_failed(failures)
+    return done
 
 
-class SavedSweep(NamedTuple):
-    """The ``result`` of a sweep, the main files that were ``written``, and the error if they could not be."""
-
-    result: Sweep
-    written: Sequence[Path] = ()
-    write_error: OSError | None = None
-
-
-def run_and_save(
-    plan: SweepPlan,
-    out: Path | None,
-    *,
-    jobs: int,
-    dask: str | None,
-    command: str = "",
-    on_run: Callable[[int, int], None] | None = None,
-) -> SavedSweep:
-    """Runs the sweep, and saves it in ``out`` together with the ``command`` that was typed, if any.
-
-    ``on_run`` gets the number of new runs so far, and of all that were missing.
-    """
+def _run_and_save(
+    plan: SweepPlan, out: Path | None, listener: SweepListener, *, jobs: int, dask: str | None, command: str
+) -> Sweep:
+    """Runs the sweep, and saves it in ``out`` together with the ``command`` that was typed, if any."""
     jobs, dask = runs.usable_workers(plan.engine, jobs, dask)
     digests = {point: plan.digest_of(point) for point in plan.grid.points()}  # it can fail, so no file is made yet
     description = settings_file.description(plan, command)
     with saved_runs.opened(out, has_own_rows=plan.grid.first.has_own_rows) as saved:
         if out is not None:
             result_files.write_first_settings(out, description)
-        record, other_runs = runs.run_all(plan, digests, saved, jobs=jobs, dask=dask, on_run=on_run)
+        record, other_runs = runs.run_all(plan, digests, saved, jobs=jobs, dask=dask, on_run=listener.run_is_done)
         done = as_result(Sweep, record)
-        if out is None:
-            return SavedSweep(done)
-        try:
-            written = result_files.write(done, out, description, other_runs=other_runs)
-        except OSError as exc:
-            return SavedSweep(done, write_error=exc)
-        return SavedSweep(done, written)
+        listener.all_are_done(done)
+        if out is not None:
+            listener.files_are_written(result_files.write(done, out, description, other_runs=other_runs))
+    return done

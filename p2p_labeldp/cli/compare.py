@@ -1,119 +1,77 @@
-"""``compare``: accuracy and trust assumptions of several mechanisms. ``usage/compare.py`` has its options."""
+"""``compare``: calls the function ``compare``, and prints its result. ``usage/compare.py`` has the options."""
 
+import inspect
 import sys
-from contextlib import ExitStack
-from functools import partial
+from collections.abc import Sequence
 from pathlib import Path
 
-import numpy as np
-
-from p2p_labeldp import comparing, experiment
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp import comparing
+from p2p_labeldp.api.comparison import CompareListener, compare
 from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
 from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.usage.compare import CompareOptions
 from p2p_labeldp.comparing import curves_result
-from p2p_labeldp.comparing.computing.trials import check_epsilons
-from p2p_labeldp.comparing.output import printed_answer, printed_curves, result_files, verdict
+from p2p_labeldp.comparing.output import printed_answer, printed_curves, verdict
 from p2p_labeldp.comparing.output.result_files import FIGURE, TABLE
 from p2p_labeldp.comparing.row import name_of
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.epsilon_list import with_epsilon
 from p2p_labeldp.config.origins import with_value
-from p2p_labeldp.experiment import cluster_remarks, default_count, division, fitted_clusters
+from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.experiment import cluster_remarks
 from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.mechanisms import no_privacy
-from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.reports.terminal import layout
-from p2p_labeldp.results import run_directory
-from p2p_labeldp.user_io.wording import counted
 
 _USUAL_EPSILONS = (0.25, 0.5, 1, 2, 4, 8)
 
 
 def main(options: CompareOptions) -> None:
-    """Compares the mechanisms at one epsilon, or at each of ``--epsilons``. It saves the figure before it prints."""
-    kind = data_source.kind_of(options.mechanism)
+    """Compares the mechanisms at one epsilon, or at each of ``--epsilons``, and prints the result."""
     source = options.source
-    with answers.refusing("epsilons", **source.options), ExitStack() as until_saved:  # errors name options, not keys
-        comparing.check(source.config, seed=source.seed, trials=options.trials)
-        check_epsilons(options.epsilon_list)
-        directory = None if options.out is None else until_saved.enter_context(run_directory.claimed(options.out))
-        if source.has_table:  # says how it is read, and warns of what its columns reveal
-            with table_notes.asking():
-                screen = Screen(quiet=options.quiet, verbose=options.verbose)
-                JobRequest(settings=source.resolved, listener=screen).check_table()
-        configs = _choose_clusters(options)
-        result = _run_trials(options, configs, kind)
-        has_figure = False
-        if isinstance(result, comparing.Curves):
-            with progress.long_step("drawing the figure", say=not options.quiet):
-                has_figure = directory is not None and result_files.write(result, directory)
+    screen = _CompareScreen(options)
+    request = JobRequest(settings=source.resolved, data_directory=options.data_dir, out=options.out, listener=screen)
+    with answers.refusing("epsilons", **source.options):  # errors name the option, and not its key
+        result = inspect.unwrap(compare)(  # its decorator would reword the errors for Python
+            request,
+            epsilons=options.epsilon_list or None,
+            trials=options.trials,
+            mechanism=options.mechanism,
+            dask=options.dask,
+        )
     if not options.quiet:
-        _say_if_clusters_are_larger(source, options.data_dir)
+        with progress.long_step("finding clusters"):
+            remark = cluster_remarks.of_request(request)
+        if remark:
+            screen.note(remark)
     if isinstance(result, comparing.Curves):
-        _show_curves(options, result, has_figure=has_figure)
+        _show_curves(options, result, has_figure=screen.has_figure)
     elif options.as_json:
         answers.answer(comparing.plain(result), as_json=True)
     else:
-        _show_answer(options, configs[0], result)
+        _show_answer(options, screen.config, result)
 
 
-def _choose_clusters(options: CompareOptions) -> list[Config]:
-    """Returns the configuration of each epsilon, with the suggested clusters if the user has chosen none."""
-    source = options.source
-    config = source.config
-    configs = [with_epsilon(config, epsilon) for epsilon in options.epsilon_list] or [config]
-    note = None if options.quiet else table_notes.note
-    if not default_count.is_suggested(source.resolved, engine="population", note=note):
-        return configs
-    if options.epsilon_list:  # the suggested number of clusters can depend on epsilon
-        return [default_count.with_suggested(one, engine="population", seed=source.seed) for one in configs]
-    split = experiment.split_of(config, seed=source.seed)
-    suggestion = table_notes.suggestion_for(config, split, seed=source.seed, say=not options.quiet, engine="population")
-    if not options.quiet:
-        table_notes.say_suggestion(suggestion, noise=True, verbose=options.verbose)
-    return [with_value(config, "clusters.count", suggestion.count)]
+class _CompareScreen(Screen, CompareListener):
+    """Also describes the suggested clusters, and keeps what it has heard for the answer."""
 
+    config: Config
 
-def _run_trials(
-    options: CompareOptions, configs: list[Config], kind: Kind | None
-) -> comparing.Comparison | comparing.Curves:
-    trials = options.trials
-    each = f", each at {counted(len(configs), 'epsilon')}" if options.epsilon_list else ""
-    with progress.long_step(f"0 of {trials} trials done{each}", say=not options.quiet) as step:
+    def __init__(self, options: CompareOptions) -> None:
+        super().__init__(quiet=options.quiet, verbose=options.verbose)
+        self._options = options
+        self.has_figure = False
 
-        def on_step(steps: int) -> None:
-            done = steps // len(configs)
-            rest = "; DP-SGD is left" if done == trials else each  # it runs after all trials
-            step.update(f"{done} of {trials} trials done{rest}", steps / len(configs) / (trials + 1))
+    def clusters_are_chosen(self, configs: Sequence[Config], *, suggested_for: Split | None) -> None:
+        self.config = configs[0]
+        if suggested_for is not None and not self.quiet and not self._options.epsilon_list:
+            source = self._options.source
+            found = table_notes.suggestion_for(
+                source.config, suggested_for, seed=source.seed, say=True, engine="population"
+            )
+            table_notes.say_suggestion(found, noise=True, verbose=self.verbose)
 
-        at_one = partial(comparing.compare, configs[0], on_trial=on_step)
-        at_several = partial(comparing.compare_epsilons, configs, on_step=on_step)
-        run = at_several if options.epsilon_list else at_one
-        seed = options.source.seed
-        return run(seed=seed, trials=trials, data_directory=options.data_dir, kind=kind, dask=options.dask)
-
-
-def _say_if_clusters_are_larger(source: data_source.Subject, data_dir: str | None) -> None:
-    """Tries the clusters that the user has asked for. Those of the trials differ only by their held-out rows."""
-    config = source.config
-    count_is_given = "clusters.count" in source.resolved.given
-    if not count_is_given and config.clusters.size is None:
-        return
-    with progress.long_step("finding clusters"):
-        split = experiment.split_of(config, seed=source.seed, data_directory=data_dir)
-        features = split.train_features
-        seed = experiment.PUBLIC_SEED if source.seed is None else source.seed
-        of_size = division.of_given_size(
-            config, rows=len(features), origin=division.PeerOrigin.SIMULATED, seed=source.seed
-        )
-        clustered = fitted_clusters.fit(
-            features, config.clusters, split.label_space.classes, seed=seed, division=of_size
-        )
-    sizes = np.bincount(clustered.clusters).tolist()
-    if remark := cluster_remarks.remark(config, sizes, features, count_is_given=count_is_given):
-        layout.say(f"note: {remark}")
+    def files_are_written(self, *, has_figure: bool) -> None:
+        self.has_figure = has_figure
 
 
 def _show_curves(options: CompareOptions, curves: comparing.Curves, *, has_figure: bool) -> None:

@@ -1,28 +1,28 @@
-"""``measure``: privacy and accuracy against cluster size. ``usage/measure.py`` has its options."""
+"""``measure``: calls the function ``measure``, and prints its result. ``usage/measure.py`` has the options."""
 
+import inspect
 import json
 import math
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 
 import typer
 
-from p2p_labeldp import measuring
 from p2p_labeldp.accounting import remaining_pool
-from p2p_labeldp.cli.options import data_source, size_sweep
-from p2p_labeldp.cli.output import answers, next_commands, progress, run_command, table_notes
+from p2p_labeldp.api.measurement import MeasureListener, measure
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.output import answers, next_commands, progress, run_command
 from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.usage.measure import MeasureOptions
-from p2p_labeldp.config import unused_keys
+from p2p_labeldp.config import size_sweep
 from p2p_labeldp.config.changes import as_options
-from p2p_labeldp.config.uses import Use
-from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment.request import JobRequest
-from p2p_labeldp.measuring import MeasureSettings
-from p2p_labeldp.measuring.computing import effort, peer_plan, saved_rows, suggested_run
-from p2p_labeldp.measuring.output import captions, printed_answer, printed_tables, result_files, size_choice
+from p2p_labeldp.measuring import MeasureSettings, SavedRows
+from p2p_labeldp.measuring.computing import effort, saved_rows, suggested_run
+from p2p_labeldp.measuring.output import captions, printed_answer, printed_tables, size_choice
 from p2p_labeldp.measuring.row import Row, plain
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.rounding import places_up
@@ -33,74 +33,101 @@ _MOST_SIZES_WITH_FULL_ENDING = 4
 
 
 def main(options: MeasureOptions) -> None:
-    """Checks the settings, measures the sizes that are not saved yet, draws the figure and prints the result."""
+    """Measures the sizes, and prints the result."""
     source = options.source
+    screen = _MeasureScreen(options)
+    request = JobRequest(settings=source.resolved, configuration_name=options.configuration, listener=screen)
     sizes = "--sizes" if options.cluster_size is None else "--cluster-size"
     with answers.refusing("steps", sizes=sizes, **source.options):  # errors name the option, and not its key
-        engines.check_peers(options.engine, options.peers)
-        if source.config.data.csv is not None:
-            with table_notes.asking():
-                screen = Screen(quiet=options.quiet, verbose=options.verbose)
-                JobRequest(settings=source.resolved, listener=screen).check_table()
-        use = Use("measure", engine=options.engine)
-        unused_keys.refuse_saved(source.resolved, use)  # first, because only this error has the remedy
-        settings = _settings(options)
-        source.check_keys(use)
-        measuring.check(settings, sizes=options.cluster_sizes, jobs=options.jobs, dask=options.dask)
-    directory = Path(options.out)
-    with saved_rows.opened(directory) as saved, answers.refusing(**source.options):
-        if not options.quiet:
-            _say_if_epsilon_is_fixed(source, settings)
-            _say_if_jobs_would_help(options, settings, saved)
-        rows: list[Row] = []
         try:
-            with progress.long_step("measuring", say=not options.quiet) as step:
-                rows = _measure_sizes(options, settings, saved, step)
-                step.update("drawing the figure")
-                has_figure = result_files.write(rows, directory, settings)
+            rows = inspect.unwrap(measure)(  # its decorator would reword the errors for Python
+                request,
+                sizes=options.cluster_sizes,
+                trials=options.trials,
+                confidence=options.confidence,
+                steps=options.steps if "steps" in options.given else None,
+                engine=options.engine,
+                peers=options.peers,
+                mechanism=options.mechanism,
+                jobs=options.jobs,
+                out=options.out,
+                dask=options.dask,
+            ).rows
         except KeyboardInterrupt:
-            if finished := measuring.finished(settings, sizes=options.cluster_sizes, kept=saved):
-                _save_and_show_part(options, settings, finished)
+            screen.show_written_part()
             raise
         except OSError:  # a full disk, or a table that is open in a spreadsheet
-            if rows and not options.as_json:
-                layout.show(_results(options, settings, rows))
-            layout.say("note: the finished sizes are saved, so the same command continues")
+            screen.show_unwritten_rows()
             raise
     if options.as_json:
-        _show_json(rows, _saved(options, has_figure=has_figure), quiet=options.quiet)
+        _show_json(rows, _saved(options, has_figure=screen.has_figure), quiet=options.quiet)
     else:
-        _show_answer(options, settings, rows, has_figure=has_figure)
+        _show_answer(options, screen.settings, rows, has_figure=screen.has_figure)
     if options.exit_status and any(row.verdict == "fail" for row in rows):
         raise typer.Exit(1)
 
 
-def _save_and_show_part(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row]) -> None:
-    """Writes the table and the figures of an interrupted measurement, and prints its answer so far."""
-    with progress.long_step("drawing the finished sizes", say=not options.quiet):
-        has_figure = result_files.write(rows, Path(options.out), settings)
-    if not options.as_json:  # a script could take some rows for all
-        _show_answer(options, settings, rows, has_figure=has_figure)
-    layout.say(f"note: the files have only {captions.sizes(rows)}; the same command continues")
+class _MeasureScreen(Screen, MeasureListener):
+    """Also shows how many sizes are done, and keeps what it has heard for the answer."""
 
+    settings: MeasureSettings
+    _step: progress.LongStep
 
-def _settings(options: MeasureOptions) -> MeasureSettings:
-    """Returns the settings of the measurement. The configuration decides the defaults of the trials and the steps."""
-    defaults = size_sweep.defaults_for(options.configuration)
-    trials = options.trials
-    if trials is None and options.engine == "population":  # real peers have a default of their own
-        trials = defaults.trials
-    return MeasureSettings(
-        config=options.source.config,
-        trials=trials,
-        seed=options.seed,
-        confidence=options.confidence,
-        engine=options.engine,
-        peers=peer_plan.default_peers(options.engine, trials) if options.peers is None else options.peers,
-        mechanism=options.mechanism,
-        steps=options.steps if "steps" in options.given else defaults.steps,
-        keeps_tolerated_loss=suggested_run.TOLERATED_LOSS in options.source.resolved.given,
-    )
+    def __init__(self, options: MeasureOptions) -> None:
+        super().__init__(quiet=options.quiet, verbose=options.verbose)
+        self._options = options
+        self._sizes: set[int] = set()
+        self._done: set[int] = set()
+        self._rows: Sequence[Row] = ()
+        self._written: Sequence[Row] = ()
+        self.has_figure = False
+
+    @contextmanager
+    def measuring(self, question: MeasureSettings, sizes: Sequence[int], saved: SavedRows) -> Iterator[None]:
+        known = saved.answers(question)
+        self.settings = question
+        self._sizes = set(sizes)
+        self._done = self._sizes & known.keys()
+        if not self.quiet:
+            _say_if_epsilon_is_fixed(self._options.source, question)
+            _say_if_jobs_would_help(self._options, question, self._sizes - self._done)
+        with progress.long_step("measuring", say=not self.quiet) as self._step:
+            again = f", {', '.join(map(str, sorted(self._done)))} measured already" if self._done else ""
+            trials = [known[size].trials if size in known else question.trials_at(size) for size in sizes]
+            self._step.announce(f"sizes: {len(self._sizes)}, {_trials_text(trials)}{again}")
+            yield
+
+    def size_progresses(self, text: str) -> None:
+        done, count = len(self._done), len(self._sizes)
+        self._step.update(f"{done} of {count} sizes done{text and '; '}{text}", done / count)
+
+    def size_is_measured(self, row: Row) -> None:
+        self._done.add(row.cluster_size)
+        self._step.announce(printed_tables.one_line(row, resamples=self.settings.resamples), verbose=True)
+        self.size_progresses("")
+
+    def all_are_measured(self, rows: Sequence[Row]) -> None:
+        self._rows = rows
+        self._step.update("drawing the figure")
+
+    def files_are_written(self, rows: Sequence[Row], *, has_figure: bool) -> None:
+        self._written = rows
+        self.has_figure = has_figure
+
+    def show_written_part(self) -> None:
+        """Prints the answer of an interrupted measurement so far."""
+        if not self._written:
+            return
+        if not self._options.as_json:  # a script could take some rows for all
+            _show_answer(self._options, self.settings, self._written, has_figure=self.has_figure)
+        layout.say(f"note: the files have only {captions.sizes(self._written)}; the same command continues")
+
+    def show_unwritten_rows(self) -> None:
+        """Prints the result of a measurement whose files could not be written, if it has one."""
+        if self._rows and not self._options.as_json:
+            layout.show(_results(self._options, self.settings, self._rows))
+        if self._sizes:
+            layout.say("note: the finished sizes are saved, so the same command continues")
 
 
 def _say_if_epsilon_is_fixed(source: data_source.Subject, settings: MeasureSettings) -> None:
@@ -117,46 +144,12 @@ def _say_if_epsilon_is_fixed(source: data_source.Subject, settings: MeasureSetti
     layout.show([layout.TextSection("", [note, layout.Commands([next_commands.quick_measurement()])])], sys.stderr)
 
 
-def _say_if_jobs_would_help(options: MeasureOptions, settings: MeasureSettings, saved: saved_rows.SavedRows) -> None:
+def _say_if_jobs_would_help(options: MeasureOptions, settings: MeasureSettings, missing: set[int]) -> None:
     if "jobs" in options.given or options.dask is not None:
         return
-    missing = set(options.cluster_sizes) - set(saved.answers(settings))
     jobs = effort.useful_jobs(settings, missing, idle_cores=machine_limits.idle_cores())
     if jobs > 1:
         layout.say(f"note: this takes a while; with --jobs {jobs}, idle cores measure {jobs} sizes at once")
-
-
-def _measure_sizes(
-    options: MeasureOptions, settings: MeasureSettings, saved: saved_rows.SavedRows, step: progress.LongStep
-) -> list[Row]:
-    """Returns a row for each size, and shows in ``step`` how many are done."""
-    sizes = options.cluster_sizes
-    known = saved.answers(settings)
-    saved_sizes = sorted(set(sizes) & set(known))
-    count = len(set(sizes))
-    done = set(saved_sizes)
-
-    def show(doing: str = "") -> None:
-        step.update(f"{len(done)} of {count} sizes done{doing and '; '}{doing}", len(done) / count)
-
-    def on_row(row: Row) -> None:
-        done.add(row.cluster_size)
-        step.announce(printed_tables.one_line(row, resamples=settings.resamples), verbose=True)
-        show()
-
-    again = f", {', '.join(map(str, saved_sizes))} measured already" if saved_sizes else ""
-    trials = [known[size].trials if size in known else settings.trials_at(size) for size in sizes]
-    step.announce(f"sizes: {count}, {_trials_text(trials)}{again}")
-    return measuring.sweep(
-        settings,
-        sizes=sizes,
-        kept=saved,
-        jobs=options.jobs,
-        dask=options.dask,
-        on_row=on_row,
-        playing=lambda number, of: show(f"round {number} of {of}"),
-        progress=show,
-    )
 
 
 def _trials_text(of_sizes: Sequence[int]) -> str:

@@ -22,6 +22,7 @@ parameter would be ignored.
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``unused_keys``: names the keys without an effect
 - ``epsilon_list``: the several targets of one comparison; ``grid``: the settings of a sweep
+- ``size_sweep``: the default sizes and length of a measurement
 - ``tolerated_loss``: the default that depends on whether peers can leave
 - ``pixels``: the default number of clusters of an image set, which depends on the number of peers
 

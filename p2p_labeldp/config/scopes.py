@@ -159,8 +159,8 @@ SCOPES: dict[str, Scope] = {
     "mechanism.flip_probability": Scope(
         _LABELS - _COMPARE,
         refused=_COMPARE,
-        instead=("mechanism.target_epsilon", "updates.central_epsilon"),
-        advice={"audit": "use --flip"},
+        instead=("updates.central_epsilon",),
+        advice={"audit": "use --flip", "compare": "use " + Wording("--epsilon", python="epsilon=") + " instead"},
     ),
     "mechanism.target_epsilon": Scope(
         _LABELS,

@@ -70,7 +70,7 @@ class Updates(Section, frozen=True, kw_only=True):
     """Standard deviation of the noise that the learner adds to the average. By default it is computed from
     ``central_epsilon``. If you set this key, the result states the guarantee that your noise gives. It also states how
     much noise ``central_epsilon`` would have needed. A value of 0 gives no central guarantee. If you give both for a
-    private release, the larger noise applies."""
+    private release, a noise that is too small for ``central_epsilon`` is an error."""
 
     budget: Annotated[float | None, Real(above=0)] = None
     """Largest local epsilon that a peer spends on all its reports together. With your own table, the default budget

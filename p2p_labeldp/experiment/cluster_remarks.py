@@ -2,15 +2,40 @@
 
 from collections.abc import Sequence
 
+import numpy as np
+
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import joined_rows
 from p2p_labeldp.data.clustering import Floats
+from p2p_labeldp.experiment import configured_data, division, fitted_clusters
 from p2p_labeldp.experiment.division import CHANCE_MARGIN, sums_in_one_group
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.user_io.remedies import Wording
 
 _MUCH_LARGER = 1.2
 """Ratio of the mean size of a peer's cluster to that of equal parts, above which the user is told."""
+
+
+def of_request(request: JobRequest) -> str:
+    """Fits the clusters that the user has asked for, if any, and returns the remark on them.
+
+    Those of the trials of a comparison differ only by their held-out rows.
+    """
+    config, seed = request.config, request.seed
+    count_is_given = "clusters.count" in request.settings.given
+    if not count_is_given and config.clusters.size is None:
+        return ""
+    split = request.split()
+    features = split.train_features
+    clustered = fitted_clusters.fit(
+        features,
+        config.clusters,
+        split.label_space.classes,
+        seed=configured_data.PUBLIC_SEED if seed is None else seed,
+        division=division.of_given_size(config, rows=len(features), origin=division.PeerOrigin.SIMULATED, seed=seed),
+    )
+    return remark(config, np.bincount(clustered.clusters).tolist(), features, count_is_given=count_is_given)
 
 
 def of_round(prepared: PreparedRun, *, count_is_given: bool) -> str:

@@ -1,7 +1,8 @@
 """How the user of a job hears what it has to say while it works.
 
 A ``JobListener`` is a Python caller, who gets warnings and sees no progress. A command has a subclass, which prints
-notes and draws a bar. A listener only hears: nothing that it does changes the settings or the result.
+notes and draws a bar. A listener only hears: nothing that it does changes the settings or the result. A job
+with more to tell has a subclass beside its function, such as ``MeasureListener``.
 
 Some sentences on a table depend on the true labels, so they reach only the listener. No result stores them.
 """
@@ -18,6 +19,7 @@ from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.experiment import mixed_columns
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
+from p2p_labeldp.learning import convergence
 
 
 class JobStep(Protocol):
@@ -56,6 +58,14 @@ class JobListener:
     def step(self, text: str) -> AbstractContextManager[JobStep]:
         """Hears that the work in the block can take long."""
         return nullcontext(_UnseenStep())
+
+    def fits_did_not_converge(self, text: str) -> None:
+        """Hears of models that have not converged. The result says so too."""
+        convergence.report(text)
+
+    def reading_table(self, prefix: str = "") -> AbstractContextManager[None]:
+        """Hears that an open question about a table can end the block. The ``prefix`` names one of several tables."""
+        return nullcontext()
 
     def table_is_read(self, settings: Resolved, table: UserTable, findings: Sequence[Finding], prefix: str) -> None:
         """Hears how a user's table is read, and what it reveals. The ``prefix`` names one of several tables."""

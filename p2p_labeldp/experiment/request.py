@@ -26,6 +26,10 @@ class JobRequest:
         removed_columns: The columns of the caller's frame that the ``table`` lacks, because they are left out.
         table_argument: The argument that has the data, if an open question about them is to name it.
         data_directory: Directory of the image data sets.
+        configuration_name: The name or the path by which the user has chosen the configuration, if there is one.
+        mechanism: The text of ``--mechanism``, for a function that has no such argument.
+        out: The directory of ``--out``, for a function that has no such argument.
+        command_line: The command as it was typed, for a job that saves it.
         listener: Hears the notes and the progress.
         is_in_series: Whether this is one of many runs, whose settings and table were checked for all of them. Only its
             guarantee against the learner alone is then computed.
@@ -36,6 +40,10 @@ class JobRequest:
     removed_columns: tuple[str, ...] = ()
     table_argument: str | None = None
     data_directory: str | None = None
+    configuration_name: str | None = None
+    mechanism: str | None = None
+    out: str | None = None
+    command_line: str = ""
     listener: JobListener = field(default_factory=JobListener)
     is_in_series: bool = False
 

@@ -30,7 +30,6 @@ from p2p_labeldp.errors import ConfigurationError
 
 SAVED = "saved"
 MINIMUM = "clusters.minimum_size"
-SIGMA = "updates.sigma"
 COMMANDS = sorted({(use.command, use.pipeline) for use in uses.ALL})
 RELEASING = [(row, pipeline) for row, pipeline in COMMANDS if ENTRY_POINTS[row].releases]
 CHOSEN = ("clusters.count", "updates.rounds", "updates.sampling_rate", "updates.learning_rate", "updates.budget")
@@ -164,10 +163,6 @@ def faults(entry, use, route, outcome, choices):
     for key in CHOSEN:
         if key not in given and key in outcome.values:
             expected[key] = choices.setdefault((situation, key), outcome.values[key])
-    if {SIGMA, "updates.central_epsilon"} <= set(given) and SIGMA in outcome.values:
-        # The epsilon replaces a sigma that is too small for it. That depends on the data, but not on the route.
-        sigma = None if outcome.values[SIGMA] is None else given[SIGMA]
-        expected[SIGMA] = choices.setdefault((situation, SIGMA), sigma)
     # A learner keeps only the public part of a table. What is left out then shows in the features.
     is_public = use.command == "learner" and (route.data == "table" or use.pipeline == "updates")
     has_only_rows = is_public or route.data in ("frame", "arrays")
@@ -248,8 +243,7 @@ def wrong_winners(entry, use, values, key, pair, called):
             continue
         called.add(entry.name)
         applied = outcome.values[key]
-        needs_more_noise = key == SIGMA and applied is None  # for a given central epsilon
-        if wanted is None or not (applied == wanted or needs_more_noise):
+        if wanted is None or applied != wanted:
             yield f"{key} is {applied!r}, and not {wanted!r}\n    {call}"
 
 

@@ -197,15 +197,32 @@ def test_private_updates_keep_to_the_limits_of_a_peer(limit, budget):
     assert updates.budget == budget
 
 
-def test_a_limit_lowers_a_given_budget():
-    assert (
-        updates_of("[policy]\nlocal_epsilon = 7", "more than updates.budget=18", settings={"updates.budget": 18}).budget
-        == 7
-    )
+@pytest.mark.parametrize(
+    ("limit", "too_weak", "remedied"),
+    [
+        ("policy.local_epsilon", {"updates.budget": 18}, ["updates.budget"]),
+        ("updates.central_epsilon", {"updates.sigma": 0}, ["updates.sigma"]),
+        (
+            "policy.epsilon",
+            {"updates.epsilon_direction": 6},
+            ["updates.epsilon_direction", "updates.epsilon_magnitude"],
+        ),
+    ],
+)
+def test_a_given_value_beyond_a_given_limit_is_refused_with_values_that_work(limit, too_weak, remedied):
+    file = own_file("[{}]\n{} = 7.0".format(*limit.split(".")))
+    settings = {"data.test_share": 0.2, "updates.rounds": 2} | too_weak
+    with pytest.raises(ConfigurationError, match=r"or leave (it|them) out$") as refusal:
+        federate(file, settings=settings)
+    offered = re.findall(r"\d[\d.]*", str(refusal.value))[-len(remedied) :]
+    settings |= dict(zip(remedied, map(float, offered), strict=True))
+    federate(file, settings=settings).save("out")
+    assert federate("out").run.config.updates == load("out").updates
 
 
-def test_too_little_noise_gives_way_to_a_given_epsilon():
-    assert updates_of("", "more than updates.sigma=0", epsilon=1.0, settings={"updates.sigma": 0}).sigma is None
+def test_a_saved_run_whose_values_followed_a_limit_repeats():
+    updates = updates_of("[policy]\nlocal_epsilon = 1.0", "policy.local_epsilon=1 applies")
+    assert federate("out").run.config.updates == updates
 
 
 @pytest.mark.parametrize("seed", [None, 0])

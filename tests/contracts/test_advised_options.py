@@ -97,6 +97,7 @@ EXCEPTIONS = {
         ("experiment.repeat_check._other_table", "--csv --seed", ANYONE),
         ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "run()"),
         ("config.scopes.", "--engine --flip --pool --set --shards engine= pool= sizes= updates.budget", ANYONE),
+        ("config.scopes.", "--epsilon epsilon=", ANYONE),
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
         ("user_io.unknown_arguments.", "mechanism=", ANYONE),
         (
@@ -116,12 +117,14 @@ EXCEPTIONS = {
         ("experiment.config_checks.check_supported", "--engine engine=", f"compare compare() {DEPLOYING}"),
         ("experiment.config_checks._MINIMUM_SIZE", "clusters.minimum_size", "measure"),
         ("mechanisms.kinds.named", "--mechanism mechanism=", f"verify account() federate() run() sweep() {DEPLOYING}"),
+        ("mechanisms.kinds.named", "--mechanism", "federate"),
         ("optional.updates.masking.checked", "--engine engine=", DEPLOYING),
     ],
     "the caller uses this code, but not this text": [
         ("reports.result_warnings.", "--adversary --cluster-size --epsilon --set", "sweep()"),  # only their values
         ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
         ("config.unused_keys.refuse_saved", "--set", "join predict"),
+        ("results.statement.verification.signature_check", "--learner-key", "federate"),  # it loads no model
         ("runtime.sockets.http.connection._BIND_WIDELY", "--bind", "relay"),
         ("data.user_tables.second_header.", "--keep", "configs predict"),  # for the table of an earlier run
         ("config.hidden_columns._keep_option", "--keep", "audit configs examples invite predict verify"),

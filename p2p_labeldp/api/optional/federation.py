@@ -1,14 +1,16 @@
-"""``federate``: trains a model in rounds of private updates."""
+"""``federate``: trains a model in rounds of private updates. The command of that name calls it too."""
 
 from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api import release_checks
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, DefaultText, check_keys, is_given, own_errors
+from p2p_labeldp.api.arguments import Default, own_errors
 from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments, kept_in, without_left_out
 from p2p_labeldp.api.common_arguments import changes_of, one_value
 from p2p_labeldp.api.optional.federated_model import FederatedModel
@@ -22,7 +24,11 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
 from p2p_labeldp.engines import table as engines
-from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.events import Event
+from p2p_labeldp.experiment import default_engine
+from p2p_labeldp.experiment.listener import JobListener
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.optional.updates import (
     conclusion,
     consent,
@@ -30,12 +36,16 @@ from p2p_labeldp.optional.updates import (
     given_rows,
     masking,
     preparation,
+    saved_run,
     table_split,
     updates_table,
 )
+from p2p_labeldp.optional.updates.engines.interface import Trained
 from p2p_labeldp.optional.updates.mechanisms.masked_average import GRID
+from p2p_labeldp.optional.updates.preparation import Prepared
 from p2p_labeldp.optional.updates.result import FederatedResult
 from p2p_labeldp.reports.terminal import layout
+from p2p_labeldp.results import run_directory
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.tabular import Tabular
 
@@ -67,10 +77,26 @@ class Federated(Tabular):
         return layout.as_text(sections, width=80)
 
 
-_SEED = Default(0)
-_DATA = DefaultText("updates")
+class FederateListener(JobListener):
+    """Also hears of the rounds of private updates."""
+
+    def playing(self, prepared: Prepared) -> AbstractContextManager[None]:
+        """Hears that the block plays the rounds of a run, whose notes and warnings the result will have too."""
+        if (own := prepared.own) is not None:  # only a seeded run gets here with a question
+            questions = [one for one in own.remarks_with(own.findings) if one.stops_release]
+            for sentence in (*(one.wording for one in questions if one.kind == DISCLOSURE), *own.left_out):
+                self.warn(sentence)
+        return nullcontext()
+
+    def happened(self, event: Event) -> None:
+        """Hears of an event of the rounds."""
+
+    def rounds_are_played(self, trained: Trained) -> None:
+        """Hears of the model and of all events."""
+
+
+_SEED = Default(0)  # None cannot stand for it, because it asks for no seed
 _KEYS_OF_ROWS = ("data.test_share", "data.peers", "data.leave_out", "data.keep")
-_ENGINE = DefaultText("population")
 
 
 @own_errors
@@ -78,10 +104,10 @@ def federate(
     X: Any = None,
     y: Any = None,
     *,
-    data: str | Path | Frame = _DATA,
+    data: str | Path | Frame | None = None,
     label: str | None = None,
     peers: int | None = None,
-    engine: str = _ENGINE,
+    engine: str | None = None,
     seed: Seed = _SEED,
     random_state: Seed = _SEED,
     settings: Mapping[str, Any] | None = None,
@@ -105,10 +131,11 @@ def federate(
             as ``data``.
         y: Their labels, shape (n,).
         data: In place of ``X`` and ``y``: a table with a ``label``, as a data frame or a file, or a configuration by
-            its name or path.
+            its name or path. Default: ``updates``.
         label: Name of the table's column that has the labels.
         peers: Number of rows that become peers. Default: all that are not held out.
-        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. A saved run has its own.
+        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. Default: that of a
+            saved run, otherwise ``population``.
         seed: Seed of all random choices. It is for tests, because it protects no row. Default: none for your own rows,
             and 0 for a built-in data set.
         random_state: Another name of ``seed``.
@@ -134,67 +161,123 @@ def federate(
         >>> model.predict(X[:3]).shape
         (3,)
     """
-    source = data_arguments(X, y, data, label, usual=_DATA)
-    X, y = source.X, source.y
-    given_seed = None if random_state is None and seed is _SEED else one_value(seed=seed, random_state=random_state)
-    if epsilon is not None:
-        check_number(epsilon, "epsilon", above=0)
-    changes = changes_of(settings, peers=peers, epsilon=epsilon)
-    own_seed = None if given_seed is _SEED else seed_of(given_seed)  # the default is only for bundled data
-    own = None
-    values = None
-    if X is None:
-        for name, value in (("y", y), ("public", public)):
-            if value is not None:
-                raise ConfigurationError("given without X; add X, or leave it out", field=name)
-        resolved = source.resolved(changes, "federate", classes=classes, seed=own_seed, engine=engine)
+    rows = None
+    if isinstance(X, JobRequest):
+        request = X
     else:
-        resolved = _settings_for_rows(source, changes, public=public, seed=own_seed)
-        X = without_left_out(X, resolved, label=source.label)
-        with renaming_field({"data.leave_out": "public"}):
-            public = public and (without_left_out(public[0], resolved), public[1])
-    config = resolved.config
-    engine = engine if is_given(engine) else repeats.engine_of(resolved) or str(engine)
-    engines.named(engine)
-    seed = seed_of(_SEED) if given_seed is _SEED and config.data.csv is None else own_seed
-    resolved = resolved._replace(seed=seed)
-    check_keys(resolved, Use("federate", "updates", engine))
-    if X is not None:
-        consent.require(resolved, is_file=False, has_public=public is not None)
-        share = table_split.share_of(config, has_public=public is not None)
-        own, values = given_rows.split(
-            X,
-            y,
-            public=public,
-            classes=classes,
-            share=share,
-            seed=seed,
-            keep=kept_in(X, resolved),
-            leave_out_unlabelled=UNLABELLED_ROWS in config.data.leave_out,
-        )
-        if seed is None:
-            release_checks.check_copies(source.X, y, keep=config.data.keep)
-    of_rows = {} if X is None else {"data.csv": "X" if public is None else "public", "data.label": "y"}
-    with renaming_field(resolved.names | of_rows):
-        prepared = preparation.prepare_resolved(resolved, engine=engine, own=own)
-    if prepared.own is None and seed is not None:
-        return _with_baselines(prepared)
-    if prepared.own is not None:  # only a seeded run gets here with a question
-        questions = [one for one in prepared.own.remarks_with(prepared.own.findings) if one.stops_release]
-        warn_caller((for_python(one.wording) for one in questions if one.kind == DISCLOSURE), UserWarning)
-        warn_caller(prepared.own.left_out, UserWarning)
-    masking.refuse_masks(config)
-    prepared.check_processes()
-    played = experiment.play(prepared)
+        source = data_arguments(X, y, data, label, usual="updates")
+        given_seed = None if random_state is None and seed is _SEED else one_value(seed=seed, random_state=random_state)
+        if epsilon is not None:
+            check_number(epsilon, "epsilon", above=0)
+        changes = changes_of(settings, peers=peers, epsilon=epsilon)
+        request = _request(source, changes, public=public, classes=classes, seed=given_seed, engine=engine)
+        rows = None if source.X is None else _CallerRows(source, public, classes)
+        if engine is None:
+            engine = repeats.engine_of(request.settings) or "population"
+    listener = request.listener
+    assert isinstance(listener, FederateListener)
+
+    resolved = request.settings
+    first_engine = engines.DEFAULT if engine is None else engine  # only a command leaves it open
+    engines.named(first_engine)
+    use = Use("federate", "updates", first_engine)
+    request.check_keys(use)
+    if request.out is not None or request.seed is None:
+        masking.refuse_masks(request.config)
+    own, values = (None, None) if rows is None else rows.split(resolved)
+    out = request.out
+    with nullcontext() if out is None else run_directory.claimed(out, origins=resolved.origins_json) as directory:
+        of_rows = {} if rows is None else {"data.csv": "X" if public is None else "public", "data.label": "y"}
+        with renaming_field(resolved.names | of_rows), listener.step("reading the data"):
+            prepared = _prepare(request, use, own, chooses_engine=engine is None)
+        with listener.playing(prepared):
+            trained = experiment.play(prepared, on_event=listener.happened)
+        listener.rounds_are_played(trained)
+        with listener.step("testing the model"):
+            has_baselines = prepared.own is None and request.seed is not None
+            if has_baselines and directory is None:
+                return _with_baselines(prepared, trained)
+            done = conclusion.finish(prepared, trained)
+            if directory is not None:
+                saved_run.save(done, directory, keys=trained.keys, manifest=trained.manifest)
+            if has_baselines:
+                return _with_baselines(prepared, trained)
     model = FederatedModel.of(
-        conclusion.finish(prepared, played),
+        done,
         classes=values,
         notes=[for_python(note) for note in prepared.notes],
         warnings=prepared.warnings,
-        keys=played.keys,
-        manifest=played.manifest,
+        keys=trained.keys,
+        manifest=trained.manifest,
     )
     return replace(model, _origins=resolved.origins_json(prepared.config))
+
+
+def _prepare(request: JobRequest, use: Use, own: table_split.TableSplit | None, *, chooses_engine: bool) -> Prepared:
+    """Makes the peers and plans the rounds. Only then are the peers of a table counted, which can change the engine."""
+    assert use.engine is not None
+    prepare = partial(preparation.prepare_resolved, data_directory=request.data_directory, own=own)
+    with request.listener.reading_table():
+        prepared = prepare(request.settings, engine=use.engine)
+    if chooses_engine and request.config.data.csv is not None:
+        engine, chosen = default_engine.chosen(request, use, peers=len(prepared.study))
+        if (engine, chosen.config) != (prepared.engine, request.config):
+            prepared = prepare(chosen.settings, engine=engine)
+    prepared.check_processes()
+    return prepared
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _CallerRows:
+    """The rows of a Python caller. They are no table of the request, whose reading would depend on protected cells."""
+
+    source: DataArguments
+    public: tuple[Any, Any] | None
+    classes: Sequence[Any] | None
+
+    def split(self, resolved: Resolved) -> tuple[table_split.TableSplit, Sequence[Any]]:
+        """Returns the public and the protected rows, and the values of the classes."""
+        source, config = self.source, resolved.config
+        features = without_left_out(source.X, resolved, label=source.label)
+        with renaming_field({"data.leave_out": "public"}):
+            public = self.public and (without_left_out(self.public[0], resolved), self.public[1])
+        consent.require(resolved, is_file=False, has_public=public is not None)
+        own, values = given_rows.split(
+            features,
+            source.y,
+            public=public,
+            classes=self.classes,
+            share=table_split.share_of(config, has_public=public is not None),
+            seed=resolved.seed,
+            keep=kept_in(features, resolved),
+            leave_out_unlabelled=UNLABELLED_ROWS in config.data.leave_out,
+        )
+        if resolved.seed is None:
+            release_checks.check_copies(source.X, source.y, keep=config.data.keep)
+        return own, values
+
+
+def _request(
+    source: DataArguments,
+    changes: list[ConfigChange],
+    *,
+    public: tuple[Any, Any] | None,
+    classes: Sequence[Any] | None,
+    seed: Seed,
+    engine: str | None,
+) -> JobRequest:
+    """Returns the request of a Python caller. The default seed is only for built-in data."""
+    own_seed = None if seed is _SEED else seed_of(seed)
+    if source.X is not None:
+        resolved = _settings_for_rows(source, changes, public=public, seed=own_seed)
+        return JobRequest(settings=resolved, listener=FederateListener())
+    for name, value in (("y", source.y), ("public", public)):
+        if value is not None:
+            raise ConfigurationError("given without X; add X, or leave it out", field=name)
+    request = source.request(changes, "federate", FederateListener(), classes=classes, seed=own_seed, engine=engine)
+    if seed is _SEED and request.config.data.csv is None:
+        return replace(request, settings=request.settings._replace(seed=int(_SEED)))
+    return request
 
 
 def _settings_for_rows(
@@ -213,8 +296,8 @@ def _settings_for_rows(
     return resolve(rows, changes, ENTRY_POINTS["federate"], seed=seed)
 
 
-def _with_baselines(prepared: preparation.Prepared) -> Federated:
-    done = conclusion.conclude(prepared, experiment.play(prepared))
+def _with_baselines(prepared: Prepared, trained: Trained) -> Federated:
+    done = conclusion.conclude(prepared, trained)
     accountant = Accountant()
     if (masked := prepared.masked) is not None:
         sums = MaskedSums.of(

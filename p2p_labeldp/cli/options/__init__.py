@@ -5,7 +5,7 @@ Data and settings:
 - ``data_source``: chooses a configuration or a table
 - ``settings``: the options that are short ways to ``--set`` one key
 - ``accounted_round``: the round that ``plan`` and ``account resampling`` are asked about
-- ``measuring``: what ``measure`` and ``audit`` share; ``size_sweep``: the sizes and the length of a measurement
+- ``measuring``: what ``measure`` and ``audit`` share
 
 Real rounds:
 

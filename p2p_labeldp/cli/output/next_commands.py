@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from p2p_labeldp.cli.options import size_sweep
+from p2p_labeldp.config import size_sweep
 from p2p_labeldp.reports.terminal import layout
 
 if TYPE_CHECKING:

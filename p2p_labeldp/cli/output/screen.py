@@ -32,6 +32,12 @@ class Screen(JobListener):
     def step(self, text: str) -> AbstractContextManager[JobStep]:
         return progress.long_step(text, say=not self.quiet)
 
+    def fits_did_not_converge(self, text: str) -> None:
+        pass  # the answer says it
+
+    def reading_table(self, prefix: str = "") -> AbstractContextManager[None]:
+        return table_notes.asking(prefix)
+
     def table_is_read(self, settings: Resolved, table: UserTable, findings: Sequence[Finding], prefix: str) -> None:
         brief = not self.verbose
         if settings.entry.releases and brief:

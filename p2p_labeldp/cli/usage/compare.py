@@ -115,7 +115,7 @@ class CompareOptions(Options):
         elif self.out is not None:
             problem = "given without --epsilons, whose figure it saves; add --epsilons 0.25,0.5,1,2,4, or use --json"
             raise ConfigurationError(problem, field="--out")
-        self.source.check_keys(Use("compare"))
+        self.source.refuse_keys(Use("compare"))
 
     def _refuse_single_epsilon(self) -> None:
         is_set = {one.key: one.value for one in map(parsed, self.overrides or ())}.get(EPSILON.key) is not None

@@ -131,14 +131,10 @@ class FederateOptions(Options):
         """The engine of ``--engine``, or else that of a saved run; None if it is left to the command."""
         return self.engine if "engine" in self.given else repeats.engine_of(self.source.resolved)
 
-    @property
-    def use(self) -> Use:
-        return Use("federate", "updates", self.fixed_engine or self.engine)
-
     def check(self) -> None:
         with renaming_field(self.source.options):
             engines.named(self.engine)
-        self.source.check_keys(self.use)
+        self.source.refuse_keys(Use("federate", "updates", self.fixed_engine or self.engine))
 
 
 USAGE = Usage(

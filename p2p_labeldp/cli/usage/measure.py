@@ -7,10 +7,11 @@ from typing import Annotated
 import typer
 
 from p2p_labeldp.cli.help_layout import Layout
-from p2p_labeldp.cli.options import data_source, measuring, size_sweep
+from p2p_labeldp.cli.options import data_source, measuring
 from p2p_labeldp.cli.options.flattening import Options, Usage
 from p2p_labeldp.cli.options.settings import Settings
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config import size_sweep
 from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.errors import ConfigurationError
@@ -65,7 +66,8 @@ Examples:
     p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out own
 """
 
-SIZES = size_sweep.USUAL.sizes
+SIZES = ",".join(map(str, size_sweep.USUAL.sizes))
+_QUICK_SIZES = ",".join(map(str, size_sweep.QUICK.sizes))
 
 
 class MeasuredTable(data_source.TableOptions):
@@ -88,7 +90,7 @@ class MeasureOptions(Options):
     overrides: data_source.Overrides = None
     out: Annotated[str, typer.Option(metavar="DIR", help="Directory for rows, table and figure.")] = ...  # type: ignore[assignment]  # typer: required
     sizes: Annotated[
-        str, typer.Option(metavar="S,S,...", help=f"Cluster sizes. For cluster-sizes: {size_sweep.QUICK.sizes}.")
+        str, typer.Option(metavar="S,S,...", help=f"Cluster sizes. For cluster-sizes: {_QUICK_SIZES}.")
     ] = SIZES
     cluster_size: Annotated[int | None, typer.Option(metavar="S", help="One cluster size, as --sizes S.")] = None
     settings: _MeasureSettings
@@ -142,18 +144,19 @@ class MeasureOptions(Options):
         )
 
     @cached_property
-    def cluster_sizes(self) -> list[int]:
-        """The sizes of ``--sizes`` or ``--cluster-size``, or else the default sizes of the configuration."""
+    def cluster_sizes(self) -> list[int] | None:
+        """The distinct sizes of ``--sizes`` or ``--cluster-size`` in increasing order; None without these options."""
         if self.cluster_size is not None:
             if "sizes" in self.given and self.sizes.strip() != str(self.cluster_size):
                 problem = f"{self.cluster_size} given, but also --sizes {self.sizes}; give all sizes in --sizes"
                 raise ConfigurationError(problem, field="--cluster-size")
             return [self.cluster_size]
-        sizes = self.sizes if "sizes" in self.given else size_sweep.defaults_for(self.configuration).sizes
+        if "sizes" not in self.given:
+            return None
         try:
-            return [int(size) for size in sizes.split(",")]
+            return sorted({int(size) for size in self.sizes.split(",")})
         except ValueError as exc:
-            problem = f"{sizes!r} given; whole numbers separated by commas are needed"
+            problem = f"{self.sizes!r} given; whole numbers separated by commas are needed"
             raise ConfigurationError(problem, field="--sizes") from exc
 
     def check(self) -> None:

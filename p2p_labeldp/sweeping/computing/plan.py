@@ -12,6 +12,7 @@ from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.experiment import config_checks, preparation, quicker_engine, suggested_clusters
+from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.own_code import own_mechanism
@@ -57,13 +58,9 @@ class SweepPlan(NamedTuple):
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()
 
 
-def plan_of(
-    grid: Grid, engine: str | None, *, table: UserTable | None = None, code: str = "", directory: str | None = None
-) -> SweepPlan:
-    """Returns the plan, or refuses a point whose settings do not suit each other.
-
-    ``table`` has a caller's own rows, ``code`` names a mechanism, and ``directory`` has the files of image sets.
-    """
+def plan_of(grid: Grid, engine: str | None, request: JobRequest) -> SweepPlan:
+    """Returns the plan, or refuses a point whose settings do not suit each other."""
+    table, code, directory = request.table, request.mechanism or "", request.data_directory
     engine = grid.default_engine() if engine is None else engine
     experiment.check_engine(engine)
     warnings = grid.check_keys(engine)

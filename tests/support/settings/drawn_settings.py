@@ -52,6 +52,7 @@ _VALUES = {
     "policy.local_epsilon": [40.0, 50.5],
     "updates.model": ["logistic_regression"],
     "updates.budget": [18.0, 30.0],
+    "updates.sigma": [20_000.0, 30_000.5],  # a noise that is too small for a given central epsilon is refused
     "updates.round_seconds": [30.0, 45.5],
     "updates.public_table": ["others.csv"],
 }

@@ -14,16 +14,16 @@ FIXED_FLIP = "mechanism.flip_probability=0.1"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SweepDefaults:
-    """Values of the options ``--sizes``, ``--trials`` and ``--steps`` if they are not given."""
+    """The sizes, the trials and the steps of ``measure`` if they are not given."""
 
-    sizes: str
+    sizes: tuple[int, ...]
     trials: int | None
     """None leaves the number to the engine and the mechanism."""
     steps: int
 
 
-USUAL = SweepDefaults(sizes="8,16,32,64,128,256,512,1024", trials=None, steps=300_000)
-QUICK = SweepDefaults(sizes="8,32,128,512", trials=20_000, steps=60_000)
+USUAL = SweepDefaults(sizes=(8, 16, 32, 64, 128, 256, 512, 1024), trials=None, steps=300_000)
+QUICK = SweepDefaults(sizes=(8, 32, 128, 512), trials=20_000, steps=60_000)
 
 
 def defaults_for(configuration: str | None) -> SweepDefaults:
