@@ -3,7 +3,7 @@
 - ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` reads and names the data,
   and ``common_arguments`` those that stand for keys
-- ``argument_hints``: the key that an unknown argument can mean; ``seeds`` reads ``seed`` and ``random_state``
+- ``seeds``: reads ``seed`` and ``random_state``
 - ``release_checks``: refuses features, groups and orders of rows that reveal labels; ``public_columns`` reads ``X`` for
   it, ``telling_order`` finds such orders, and ``explained_groups`` the groups that reveal only what the features do too
 - ``array_warnings``: the warnings of weak privacy

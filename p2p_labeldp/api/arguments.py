@@ -20,7 +20,6 @@ from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.signatures import signature
-from p2p_labeldp.user_io.unknown_arguments import ConfigKeyHints, KeysOfCall
 
 ARGUMENTS = {
     # Some functions mean something else by `peers`, and `conditions` has the loss too, so these two keep their keys.
@@ -155,16 +154,10 @@ def knows_keys[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     return plain_arguments(function, _keys_of(function))
 
 
-def _keys_of(function: Callable[..., Any]) -> KeysOfCall | None:
-    """Returns what finds the keys of a call for a hint; None if the function has no configuration."""
-    job = _JOBS.get(function.__name__, function.__name__)
-
-    def of_call(arguments: Mapping[str, Any]) -> ConfigKeyHints:
-        from p2p_labeldp.api import argument_hints  # only after a mistake
-
-        return argument_hints.keys_of(function, job, arguments)
-
-    return of_call if job in ENTRY_POINTS else None
+def _keys_of(function: Callable[..., Any]) -> list[str]:
+    """Returns the keys that a hint for an unknown argument can offer; none if the function has no configuration."""
+    entry = ENTRY_POINTS.get(_JOBS.get(function.__name__, function.__name__))
+    return [] if entry is None else entry.offered_keys
 
 
 def _as_called(field: str, kwargs: Mapping[str, Any]) -> str:

@@ -224,7 +224,7 @@ def audit(
     flip_probability = one_value(flip=flip, flip_probability=flip_probability)
     seed = int(one_value(seed=seed, random_state=seed_of(random_state, "random_state")) or 0)
     changes = changes_of(None, conditions or {}, loss=loss, message_loss=message_loss, adversary=adversary)
-    resolved = resolve(WITHOUT_DATA, changes, ENTRY_POINTS["audit"].on(engine))
+    resolved = resolve(WITHOUT_DATA, changes, ENTRY_POINTS["audit"])
     chosen = resolved.config
     engine = engine_for(resolved, engine)
     kind, code = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)

@@ -90,7 +90,6 @@ class DataArguments:
         *,
         classes: Sequence[Any] | None = None,
         seed: int | None = None,
-        engine: str | None = None,
     ) -> Resolved:
         """Returns the settings of a call of the ``job``, which is a name in ``ENTRY_POINTS``."""
         if self.table_file is not None:
@@ -112,7 +111,7 @@ class DataArguments:
             changes = [*changes, ConfigChange.of("data.classes", _names(classes), "classes")]
         elif self.X is None:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
-        return resolve(source, changes, ENTRY_POINTS[job].on(engine), seed=seed)
+        return resolve(source, changes, ENTRY_POINTS[job], seed=seed)
 
     def table(self, resolved: Resolved, classes: Sequence[Any] | None = None) -> UserTable | None:
         """Returns the table of the caller's rows. A table in a file is not read here."""

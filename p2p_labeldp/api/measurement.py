@@ -123,7 +123,7 @@ def measure(
     kind = None if mechanism is None else own_mechanism.audited(mechanism)[0]
     noise = {"flip": flip, "flip_probability": flip_probability, "epsilon": epsilon, "mechanism": kind and kind.key}
     changes = changes_of(source.settings_beside(settings), None, **noise, adversary=adversary, model=model)
-    resolved = source.resolved(changes, "measure", engine=engine)
+    resolved = source.resolved(changes, "measure")
     check_keys(resolved, Use("measure", engine=engine))
     config, table = resolved.config, source.table(resolved)
     given_trials = None if trials is _TRIALS and engine_table.named(engine).has_peers else int(trials)

@@ -176,7 +176,7 @@ def simulate(
     # Build the configuration from the data and the arguments.
     unused = [change for change in changes if groups is not None and change.key in _CLUSTER_KEYS]
     changes = [change for change in changes if change not in unused]
-    resolved = source.resolved(changes, "run", classes=classes, seed=run_seed, engine=engine)
+    resolved = source.resolved(changes, "run", classes=classes, seed=run_seed)
     table = source.table(resolved, classes)
     group_names: list[Any] = []
     if groups is not None:

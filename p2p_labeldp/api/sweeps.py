@@ -67,7 +67,7 @@ def sweep(
     if source.file is None and varied.keys() & {"data.name", "data.csv"}:
         raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
     changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
-    first = source.resolved(changes, "sweep", seed=seed, engine=engine)
+    first = source.resolved(changes, "sweep", seed=seed)
     plan = plan_of(grid.Grid.of(first, varied, seed=seed, trials=trials), engine, table=source.table(first))
     for prefix, config in varied_tables.each(plan.grid).items():
         JobRequest(settings=first, table=plan.table_for(config)).with_config(config).check_table(prefix)

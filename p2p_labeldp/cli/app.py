@@ -293,7 +293,8 @@ def _usage(error: Exception) -> str:
     context = getattr(error, "ctx", None)
     command = NAME if context is None else context.command_path
     message = _misplaced_option(error) or _message(error)
-    return f"{message.rstrip('.')}{_about_several_values(error)}; see {command} --help"
+    message = message.rstrip(".") + _about_several_values(error)
+    return f"{message}{' See' if message.endswith('?') else '; see'} {command} --help"
 
 
 def _misplaced_option(error: Any) -> str | None:
@@ -304,26 +305,8 @@ def _misplaced_option(error: Any) -> str | None:
 
     options = [option for parameter in error.ctx.command.params for option in parameter.opts + parameter.secondary_opts]
     command = error.ctx.command_path.split()[1]
-    advice = misplaced.advice_for(error.option_name, command=command, options=options, given=_given(error.ctx))
+    advice = misplaced.advice_for(error.option_name, command=command, options=options)
     return f"No such option: {error.option_name}" + (advice and f"; {advice}")
-
-
-def _given(context: Any) -> dict[str, Any]:
-    """Returns the texts of a command's known options and of its first argument. The parser stops at an unknown one."""
-    by_option = {option: parameter for parameter in context.command.params for option in parameter.opts}
-    words = list(context.obj or ())[len(context.command_path.split()) - 1 :]
-    given: dict[str, Any] = {}
-    while words:
-        word, equals, value = words.pop(0).partition("=")
-        parameter = by_option.get(word)
-        if not word.startswith("-"):
-            given.setdefault("configuration", word + equals + value)
-        elif not getattr(parameter, "is_flag", False):
-            if not equals and words and not words[0].startswith("--"):
-                value = words.pop(0)
-            if parameter is not None:
-                given[parameter.name] = [*given.get(parameter.name, ()), value] if parameter.multiple else value
-    return given
 
 
 def _message(error: Any) -> str:

@@ -17,8 +17,7 @@ parameter would be ignored.
 - ``reading``: ``load`` and the hash; ``text_files`` reads what users have written, and ``spellings`` single values
 - ``saved_runs``, ``repeats``: the files of a saved run, and what its repeat takes over
 - ``saved_sweeps``: the files of a sweep, by which other commands recognise its directory
-- ``key_checks``, ``hints``: refuse an unknown key, and say what a user can have meant
-- ``hint_checks``: tries a key before a hint offers it; ``infinite_epsilon``: the way to a round without privacy
+- ``key_checks``: refuses an unknown key or a wrong value, and says what a user can have meant
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``unused_keys``: names the keys without an effect
 - ``epsilon_list``: the several targets of one comparison; ``grid``: the settings of a sweep

@@ -3,7 +3,9 @@
 from typing import NamedTuple
 
 from p2p_labeldp.common_settings import EPSILON, PEERS, QUORUM
-from p2p_labeldp.config.uses import ENGINES, Pipeline
+from p2p_labeldp.config import uses
+from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.config.uses import Pipeline
 from p2p_labeldp.user_io.remedies import Reader, for_python
 
 
@@ -15,29 +17,29 @@ class EntryPoint(NamedTuple):
         pipeline: None if the settings decide it.
         deployed: Whether its parties are real ones.
         releases: Whether it can release labels or updates. Otherwise it promises no privacy.
-        is_command: Only a command has a seed that nobody typed: that of a saved run, or 0 for bundled data.
         reader: Chooses the words of a remedy that its user can follow: options, arguments or keys.
-        engines: The engines that it takes by itself. A hint names the engine for a key that needs another one.
-        engine: The engine that the user has named in their place.
     """
 
     command: str
     pipeline: Pipeline | None = "labels"
     deployed: bool = False
     releases: bool = True
-    is_command: bool = False
     reader: Reader = for_python
-    engines: tuple[str, ...] = ("population",)
-    engine: str | None = None
 
     def as_command(self) -> EntryPoint:
         """Returns the same job for a user who types a command."""
-        has_processes = self.command == "compare" or self.releases
-        return self._replace(is_command=True, reader=str, engines=("processes",) if has_processes else self.engines)
+        return self._replace(reader=str)
 
-    def on(self, engine: object) -> EntryPoint:
-        """Returns the entry point with the user's engine. A wrong name is refused elsewhere."""
-        return self._replace(engine=str(engine) if engine in ENGINES else None)
+    @property
+    def is_command(self) -> bool:
+        """Only a command has a seed that nobody typed: that of a saved run, or 0 for bundled data."""
+        return self.reader is str
+
+    @property
+    def offered_keys(self) -> list[str]:
+        """The keys that a hint may offer. The job reads them on some engine, in a round of labels if that is open."""
+        own = uses.of(self.command, pipeline=self.pipeline or "labels") if self.command else frozenset(uses.ALL)
+        return [key for key, scope in SCOPES.items() if own & scope.uses and self.key_of_option(key) == key]
 
     def key_of_option(self, key: str) -> str:
         """Returns the key that an option or argument sets here, if it usually sets ``key``."""
@@ -48,7 +50,7 @@ class EntryPoint(NamedTuple):
 
 ENTRY_POINTS = {
     "run": EntryPoint("run"),
-    "sweep": EntryPoint("run", releases=False, engines=("population", "virtual")),
+    "sweep": EntryPoint("run", releases=False),
     "compare": EntryPoint("compare", releases=False),
     "measure": EntryPoint("measure", releases=False),
     "audit": EntryPoint("audit", releases=False),

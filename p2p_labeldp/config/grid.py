@@ -8,15 +8,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from p2p_labeldp.common_settings import SETTINGS
-from p2p_labeldp.config import hidden_columns, hints, protection, resolver, unused_keys
+from p2p_labeldp.config import hidden_columns, protection, resolver, unused_keys
 from p2p_labeldp.config.changes import ConfigChange
-from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.spellings import REPEATED
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, check_integer
-from p2p_labeldp.user_io.remedies import with_options
 
 Point = tuple[Any, ...]
 
@@ -24,9 +22,6 @@ TRIALS = 5
 MAX_RUNS = 100_000
 _KEY_OF = {name: setting.key for setting in SETTINGS for name in setting.names}
 _NOT_VARIED = {
-    "seed": with_options("every point gets the same seeds; choose their number with {}", "--trials"),
-    "trials": with_options("every point has the same number of runs; choose it with {}", "--trials"),
-    "engine": with_options("one engine runs all points; choose it with {}", "--engine"),
     "output.reports": "a sweep saves no reports; leave it out",
     **{f"data.{name}": "its value is a list; run one sweep for each list" for name in ("classes", *REPEATED)},
 }
@@ -35,8 +30,7 @@ _NOT_VARIED = {
 def key_of(name: str) -> str:
     """Returns the key of a varied setting, whose name is a common setting or a key. The resolver refuses any other."""
     key = _KEY_OF.get(name.replace("-", "_"), name)
-    meant = [word for meaning in hints.meanings_of("", key) for word in (*meaning.keys, meaning.name)]
-    if reason := _NOT_VARIED.get(key if key in KEYS or not meant else meant[0]):
+    if reason := _NOT_VARIED.get(key):
         raise ConfigurationError(f"{name} given, but " + reason, field="--vary")
     return key
 

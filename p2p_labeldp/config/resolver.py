@@ -11,18 +11,17 @@ Each line of this list replaces the values of those above it:
 ``experiment.default_count``.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
 
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, SETTINGS
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
 from p2p_labeldp.config import (
     clusters,
     column_lists,
     conflicts,
     hidden_columns,
-    infinite_epsilon,
     key_checks,
     pipelines,
     pixels,
@@ -32,7 +31,6 @@ from p2p_labeldp.config import (
 )
 from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
 from p2p_labeldp.config.entry_points import EntryPoint
-from p2p_labeldp.config.hint_checks import RefusedInvocation
 from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, flat, with_value
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import Config
@@ -63,40 +61,24 @@ def resolve(
 def merged(source: ConfigSource, changes: Iterable[ConfigChange], entry: EntryPoint, *, seed: int | None) -> Resolved:
     """Applies the changes to the source. It issues no warning and reads no file, so a sweep calls it for each point."""
     given = [change for change in changes if change.value is not None or not change.name]
-    call = call_of(source, given, entry)
-    entry = call.entry
-    key_checks.check_typed(given, call)
+    entry = _with_pipeline(entry, source, given)
     given = [_with_own_key(change, entry) for change in given]
+    key_checks.check_typed(given, entry)
     conflicts.check_typed(given, entry)
+    typed = _one_for_each_key(column_lists.with_lists_of(source, given))
+    names = {change.key: change.name or change.key for change in typed}
 
-    applied = _one_for_each_key(column_lists.with_lists_of(source, given))
-    names = {change.key: change.name or change.key for change in applied}
-    tree = _copy(source.values)
-    for change in (*repeats.removals(source, applied, entry), *applied):
+    tree = _copy(source.values)  # a key that it lacks keeps its default
+    for change in (*repeats.removals(source, typed, entry), *typed):
         _apply(tree, change)
     with renaming_field(names if entry.is_command else {}):  # a function renames the fields of all its errors
-        _refuse_infinite_epsilon(tree, call, seed)
-        _check(tree, names, call)
-        if CLUSTER_SIZE.key in names and clusters.MINIMUM_SIZE not in names:
-            is_given = source.origins.get(clusters.MINIMUM_SIZE) in GIVEN
-            clusters.fit_minimum_to_size(tree.get("clusters", {}), is_given=is_given)
-        clusters.check_size(tree.get("clusters", {}))
+        _respell(tree)
+        key_checks.check(tree, entry)
+        _settle_cluster_size(tree.get("clusters", {}), source, names)
         config = _built(tree, deployed=entry.deployed)
 
     origins = _origins(tree, config, source, names)
-    return Resolved(config, origins, source, entry, changes=tuple(applied), as_typed=tuple(given), seed=seed)
-
-
-def call_of(source: ConfigSource, changes: Sequence[ConfigChange], entry: EntryPoint) -> RefusedInvocation:
-    """Returns the judge of the hints for these settings, which need not be valid."""
-    return RefusedInvocation(source, changes, _with_pipeline(entry, source, changes), merge=merged)
-
-
-def common_changes(given: Mapping[str, Any], spelt: Callable[[str], str]) -> list[ConfigChange]:
-    """Returns the mechanism and the common settings among options or arguments that have not been checked."""
-    keys = {"mechanism": "mechanism.kind"} | {name: setting.key for setting in SETTINGS for name in setting.names}
-    named = [(name, value) for name, value in given.items() if name in keys and isinstance(value, str | int | float)]
-    return [ConfigChange.of(keys[name], value, spelt(name)) for name, value in named]
+    return Resolved(config, origins, source, entry, changes=tuple(typed), as_typed=tuple(given), seed=seed)
 
 
 def _with_seed(resolved: Resolved) -> Resolved:
@@ -154,15 +136,8 @@ def _apply(tree: dict[str, Any], change: ConfigChange) -> None:
         tree.pop(excluded_name, None)
 
 
-def _refuse_infinite_epsilon(tree: Mapping[str, Any], call: RefusedInvocation, seed: int | None) -> None:
-    for key, value in flat(tree):
-        if key in infinite_epsilon.KEYS and infinite_epsilon.is_infinite(value):
-            remedy = infinite_epsilon.remedy(key, call, has_seed=seed is not None)
-            raise ConfigurationError(f"{value} given; it must be a finite number above 0; " + remedy, field=key)
-
-
-def _check(tree: dict[str, Any], names: Mapping[str, str], call: RefusedInvocation) -> None:
-    """Gives the values their usual spelling and checks them. ``names`` is as in ``Resolved``."""
+def _respell(tree: dict[str, Any]) -> None:
+    """Gives the values their usual spelling."""
     policy = tree.get("policy")
     if isinstance(policy, dict) and isinstance(policy.get("enrolment_key"), str):
         policy["enrolment_key"] = as_typed(policy["enrolment_key"])
@@ -170,7 +145,12 @@ def _check(tree: dict[str, Any], names: Mapping[str, str], call: RefusedInvocati
             raise ConfigurationError(f"an id is needed{advice}", field="policy.enrolment_key")
     if isinstance(tree.get("data"), dict):
         tree["data"] = spellings.like_options(tree["data"])
-    key_checks.check(tree, names, call)
+
+
+def _settle_cluster_size(section: dict[str, Any], source: ConfigSource, typed: Collection[str]) -> None:
+    if CLUSTER_SIZE.key in typed and clusters.MINIMUM_SIZE not in typed:
+        clusters.fit_minimum_to_size(section, is_given=source.origins.get(clusters.MINIMUM_SIZE) in GIVEN)
+    clusters.check_size(section)
 
 
 def _built(tree: Mapping[str, Any], *, deployed: bool) -> Config:

@@ -2,7 +2,7 @@
 
 - ``plain_values`` converts NumPy numbers, lists and paths in arguments; ``user_paths`` resolves the ``~`` of a path
 - ``decoding``: the one place where the bytes of a user's file become text
-- ``meanings``: the words that users try for our settings, from which all hints are made
+- ``meanings``: the words that users try for our settings, and the hint for an unknown name
 - ``unknown_arguments``: what to write in place of an argument that does not exist
 - ``signatures``: the parameters of a function, whatever its annotations name
 - ``wording``: counts and times as text; ``remedies``: sentences that name an option

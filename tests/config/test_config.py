@@ -137,7 +137,7 @@ def test_path_is_read_and_its_faults_are_named(tmp_path):
         ("mechanism.epsilon_target", "mechanism.target_epsilon"),
         ("mechanism.epsilon", "mechanism.target_epsilon"),
         ("clusters.degree", "topology.degree"),
-        ("exchange.deadlines.joining", "exchange.deadlines.join"),
+        ("exchange.deadlines.joint", "exchange.deadlines.join"),
         ("mechanisms.flip", "mechanism"),
     ],
 )

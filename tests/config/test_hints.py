@@ -49,6 +49,10 @@ def complaints(name):
         ("learner.clasifier", "learner.model?"),
         ("data.quorum", "exchange.quorum?"),
         ("conditions.dropout_rate", "conditions.leaving?"),
+        ("data.pth", "data.csv?"),
+        ("data.dataset", "data.name?"),
+        ("clusters.k", "clusters.count?"),
+        ("clusters.degree", "topology.degree?"),
         ("topology.p", "the keys are kind"),
         ("mechanism", "mechanism.kind?"),
         ("clusters.xyz", "the keys are count, minimum_size, size, pixels"),
@@ -63,33 +67,50 @@ def test_guess_leads_to_its_meaning(guess, meant):
 
 
 @pytest.mark.parametrize("setting", SETTINGS, ids=lambda setting: setting.name)
-def test_each_common_word_leads_to_its_key_and_its_option(setting):
+def test_each_common_word_leads_to_its_key(setting):
     for word in filter(None, (setting.name, setting.long_name, setting.option[2:])):
         for text in (*complaints(word), *complaints(f"output.{word}")):
-            assert f"did you mean {setting.key}?" in text
-            assert text.endswith(f"option {setting.option}")
+            assert f"did you mean {setting.key}? It is the " in text
 
 
-def test_only_a_file_is_told_in_which_section_to_write_a_key():
-    in_file, overridden = complaints("clusters.degree")
-    assert in_file.endswith("did you mean topology.degree? Write degree under [topology]")
-    assert overridden.endswith("did you mean topology.degree?")
+def test_a_key_of_the_same_section_comes_first_if_it_is_only_misspelt():
+    for text in complaints("policy.epsilom"):
+        assert text.endswith("did you mean policy.epsilon? It is the largest epsilon that a peer accepts")
+
+
+def test_an_offer_that_is_easily_mistaken_says_what_it_means():
+    for text in complaints("mechanism.dropout"):
+        assert text.endswith(
+            "did you mean conditions.leaving? It is the share of the peers that drop out."
+            " Or mechanism.tolerated_loss? It is the share of a cluster that may be missing, which makes nobody leave"
+        )
+
+
+@pytest.mark.parametrize(
+    ("command", "ending"),
+    [
+        ("federate --set epsilon=1", "did you mean updates.central_epsilon? It is the epsilon to guarantee"),
+        ("learner --set peers=5", "did you mean exchange.quorum? It is the number of peers"),
+        ("compare --set latency=1", "given; no key sets the mean delay of a message in seconds here"),
+    ],
+)
+def test_only_a_key_that_the_command_reads_is_offered(capsys, command, ending):
+    assert main(command.split()) == 2
+    assert capsys.readouterr().err.endswith(f"{ending}\n")
 
 
 def test_every_key_of_a_meaning_exists():
-    assert {key for meaning in MEANINGS for key in meaning.keys} <= set(KEYS)
+    assert {name for meaning in MEANINGS for name in meaning.names.split() if "." in name} <= set(KEYS)
 
 
 def test_seed_in_a_file_is_not_reported_as_a_fault_of_the_option(tmp_path, capsys):
     (tmp_path / "mine.toml").write_text('seed = 3\n[data]\nname = "iris"\n')
     assert main(["run", str(tmp_path / "mine.toml")]) == 2
-    assert capsys.readouterr().err.endswith(": configuration: seed is no key; `run` takes it as the option --seed\n")
+    assert capsys.readouterr().err.endswith(": configuration: seed is no key; a simulation has the option --seed\n")
 
 
 def test_one_error_names_all_unknown_keys():
     guessed = {"dataset": "iris", "peers": 60, "seed": 1, "zzz": 1, "mechanism": {"epsilon": 0.5}}
-    others = (
-        r"peers \(use data.peers\), seed \(not a key, but an option\), zzz, mechanism.epsilon \(use mechanism.target_"
-    )
+    others = "peers, seed, zzz, mechanism.epsilon$"
     with pytest.raises(ConfigurationError, match=rf"^dataset: no such key; did you mean data.name.* unknown: {others}"):
         from_mapping(guessed)

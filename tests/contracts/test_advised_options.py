@@ -98,18 +98,9 @@ EXCEPTIONS = {
         ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "run()"),
         ("config.scopes.", "--engine --flip --pool --set --shards engine= pool= sizes= updates.budget", ANYONE),
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
-        ("user_io.unknown_arguments.", "mechanism=", ANYONE),
-        (
-            "user_io.unknown_arguments.",
-            "budget= cluster_size= conditions= epsilon= flip= label= overrides= peers= settings= tolerated_loss= y=",
-            ANYONE,
-        ),
-    ],
-    "it is offered only if the call takes it, and `test_followed_hints` follows it": [
-        ("api.argument_hints.", "conditions= settings=", ANYONE),
-        ("config.hint", "--engine --set engine=", ANYONE),
-        ("config.infinite_epsilon.", "--engine --flip --mechanism --seed --set --vary updates.sigma", ANYONE),
-        ("config.infinite_epsilon.", "engine= seed= settings= vary=", ANYONE),
+        ("user_io.meanings.", "--cluster-size --engine --epsilon --flip --mechanism --out --peers --seed", ANYONE),
+        ("user_io.meanings.", "--trials budget= epsilon= flip= peers=", ANYONE),
+        ("user_io.unknown_arguments.", "conditions= overrides= settings=", ANYONE),
     ],
     "an earlier check refuses the same with another remedy, or the case cannot arise": [
         ("engines.processes.fitting.check_processes", "--engine engine=", f"compare compare() {DEPLOYING}"),

@@ -15,8 +15,6 @@ from p2p_labeldp.api import round_kinds
 from p2p_labeldp.user_io.remedies import for_python, with_options
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
-_TRYING = ("api.argument_hints.", "config.hint_checks.")
-"""These run the checks of the settings only to try a hint, and so pass on no advice of theirs."""
 
 
 class Source:
@@ -39,8 +37,7 @@ class Source:
         while pending:
             name = pending.pop()
             reached.add(name)
-            if not name.startswith(_TRYING):
-                pending |= self._named(name) - reached
+            pending |= self._named(name) - reached
         return reached
 
     def texts(self, name: str, *, python: bool = False) -> tuple[str, ...]:

@@ -29,34 +29,34 @@ def test_a_word_without_a_meaning_lists_the_arguments(name):
 @pytest.mark.parametrize(
     ("name", "unknown", "remedy"),
     [
-        ("simulate", "n_peers", "give peers="),
-        ("compare", "num_peers", "give peers="),
-        ("measure", "n_peers", "settings={'data.peers': ...}"),
+        ("simulate", "n_peers", "did you mean peers=?"),
+        ("compare", "num_peers", "did you mean peers=?"),
+        ("measure", "n_peers", "the key data.peers"),
         ("release_labels", "n_peers", "every row is a peer"),
-        ("plan", "peers", "give cluster_size="),
-        ("simulate", "eps", "give epsilon="),
-        ("LabelDPClassifier", "target_epsilon", "give epsilon="),
-        ("take_part", "epsilon", "give max_epsilon="),
-        ("plan_roster", "epsilon", "give target_epsilon="),
+        ("plan", "peers", "did you mean cluster_size=?"),
+        ("simulate", "eps", "did you mean epsilon=?"),
+        ("LabelDPClassifier", "target_epsilon", "did you mean epsilon=?"),
+        ("take_part", "epsilon", "did you mean max_epsilon=?"),
+        ("plan_roster", "epsilon", "did you mean target_epsilon=?"),
         ("Accountant", "epsilon", "give budget="),
         ("account", "epsilon", "`plan`"),
-        ("audit", "size", "give cluster_size="),
-        ("audit", "n_classes", "give num_classes="),
-        ("simulate", "n_clusters", "give clusters="),
-        ("measure", "clusters", "sizes= decides"),
-        ("measure", "n_jobs", "give jobs="),
-        ("simulate", "dataset", "give data="),
-        ("compare", "csv", "give data="),
-        ("compare", "labels", "as label="),
-        ("release_labels", "labels", "give y="),
-        ("compare", "flip", "give epsilon="),
-        ("roster_epsilon", "flip", "give flip_probability="),
-        ("LabelDPClassifier", "seed", "give random_state="),
-        ("LabelDPClassifier", "model", "give estimator="),
-        ("run", "random_state", "give seed="),
+        ("audit", "size", "did you mean cluster_size=?"),
+        ("audit", "n_classes", "did you mean num_classes=?"),
+        ("simulate", "n_clusters", "did you mean clusters=?"),
+        ("measure", "clusters", "no key sets the number of clusters here"),
+        ("measure", "n_jobs", "did you mean jobs=?"),
+        ("simulate", "dataset", "did you mean data=?"),
+        ("compare", "csv", "did you mean data=?"),
+        ("compare", "labels", "Or label=?"),
+        ("release_labels", "labels", "did you mean y=?"),
+        ("compare", "flip", "so use epsilon"),
+        ("roster_epsilon", "flip", "did you mean flip_probability=?"),
+        ("LabelDPClassifier", "seed", "did you mean random_state=?"),
+        ("LabelDPClassifier", "model", "did you mean estimator=?"),
+        ("run", "random_state", "did you mean seed=?"),
         ("open_round", "random_state", "has no seed"),
-        ("account", "loss", "give tolerated_loss="),
-        ("run_nodes", "loss", "conditions={'message_loss': ...}"),
+        ("account", "loss", "did you mean tolerated_loss=?"),
+        ("audit", "latency", "conditions={'delay': ...}"),
         ("simulate", "fan_out", "settings={'network.fan_out': ...}"),
         ("simulate", "latency", "settings={'conditions.delay': ...}"),
         ("measure", "test_size", "settings={'data.test_share': ...}"),
@@ -76,10 +76,10 @@ def test_the_error_names_what_was_meant(name, unknown, remedy):
 
 def test_methods_name_their_arguments_too():
     with pytest.raises(
-        TypeError, match=re.escape("Accountant.labels() got an unexpected keyword argument 'eps'; give")
+        TypeError, match=re.escape("Accountant.labels() got an unexpected keyword argument 'eps'; did you mean")
     ):
         package.Accountant().labels(eps=1.0)
-    with pytest.raises(TypeError, match="give y="):
+    with pytest.raises(TypeError, match="did you mean y=?"):
         package.LabelDPClassifier().fit([[1.0]], labels=[1])
 
 

@@ -147,7 +147,7 @@ def federate(
         for name, value in (("y", y), ("public", public)):
             if value is not None:
                 raise ConfigurationError("given without X; add X, or leave it out", field=name)
-        resolved = source.resolved(changes, "federate", classes=classes, seed=own_seed, engine=engine)
+        resolved = source.resolved(changes, "federate", classes=classes, seed=own_seed)
     else:
         resolved = _settings_for_rows(source, changes, public=public, seed=own_seed)
         X = without_left_out(X, resolved, label=source.label)

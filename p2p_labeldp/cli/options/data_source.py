@@ -186,12 +186,11 @@ class TableOptions:
         overrides: list[str] | None,
         command: str = "run",
         more: Sequence[ConfigChange] = (),
-        engine: str | None = None,
         prefers_bundled: bool = False,
     ) -> Subject:
         """Checks the options and returns the configuration that they select.
 
-        ``more`` has the further options of the ``command`` that set a key, and ``engine`` is that of the hints.
+        ``more`` has the further options of the ``command`` that set a key.
         ``prefers_bundled`` is that of ``sources.read``.
         """
         csv, csv_name = self.csv, "--csv"
@@ -220,7 +219,7 @@ class TableOptions:
             ConfigChange(f"data.{name}", value, of_table[f"data.{name}"])
             for name, value in {"csv": csv, **data}.items()
         ]
-        resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command].as_command().on(engine), seed=seed)
+        resolved = resolve(source, [*reading, *settings], ENTRY_POINTS[command].as_command(), seed=seed)
         return Subject(
             title=title,
             config=resolved.config,

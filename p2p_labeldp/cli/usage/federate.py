@@ -122,7 +122,6 @@ class FederateOptions(Options):
             overrides=self.overrides,
             command="federate",
             prefers_bundled=not self.configuration,
-            engine=self.engine,
             more=[ConfigChange("updates.public_table", self.public_table, "--public-table"), *self.settings.changes()],
         )
 

@@ -97,9 +97,7 @@ class RunOptions(Options):
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
         more = [ConfigChange("mechanism.kind", self.kind and self.kind.key, "--mechanism"), *self.settings.changes()]
-        return self.table.subject(
-            self.configuration, seed=self.seed, overrides=self.overrides, more=more, engine=self.engine
-        )
+        return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, more=more)
 
     @cached_property
     def fixed_engine(self) -> str | None:

@@ -62,7 +62,7 @@ class SweepOptions(Options):
         more = [ConfigChange("mechanism.kind", kind and kind.key, "--mechanism"), *self.settings.changes()]
         more += grid.changes_at(varied)
         first = self.table.subject(
-            self.configuration, seed=self.seed, overrides=self.overrides, command="sweep", more=more, engine=self.engine
+            self.configuration, seed=self.seed, overrides=self.overrides, command="sweep", more=more
         )
         with answers.refusing():
             return grid.Grid.of(first.resolved, varied, seed=self.seed, trials=self.trials)
