@@ -29,7 +29,8 @@ defines the terms.
 A configuration is [a TOML file](../guide/simulate.md#keep-the-settings-in-a-file) with the sections below, of which
 only `[data]` is required. A command takes the path of such a file, a saved run, or the name of a built-in
 configuration; `p2p-labeldp configs` lists these names. An unknown key is an error, so that a misspelt privacy setting
-cannot go unnoticed. A key of `[data]` also takes its value as the option of its name does, as in `classes = "no,yes"`.
+cannot go unnoticed. If its meaning or spelling is close to a key that the command reads, the error offers that key.
+A key of `[data]` also takes its value as the option of its name does, as in `classes = "no,yes"`.
 
 The seed and the [engine](../guide/simulate.md#choose-an-engine) are not keys. You choose them with the options `--seed`
 and `--engine`.

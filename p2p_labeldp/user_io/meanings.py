@@ -22,7 +22,7 @@ class SettingMeaning(NamedTuple):
     Args:
         names: Our arguments and options for it, and then our keys. A hint offers the first one that the caller takes.
         text: What it is.
-        words: The other words that users try for it. A word with a dot has this meaning only in that section.
+        words: The other words that users try for it. ``clusters:k`` is the word ``k`` in that section only.
         otherwise: What to say if the caller takes none of the names.
         fallback: The name of the meaning that is offered in its place then.
         answers: The whole hint for some callers, which are named as for ``hint``.
@@ -100,7 +100,7 @@ _OF_FAULTS_AND_NOISE = (
     SettingMeaning(
         "flip flip_probability mechanism.flip_probability",
         "the probability that a label is flipped",
-        "flipping noise label_noise noise_multiplier f p mechanism.f mechanism.p",
+        "flipping noise label_noise noise_multiplier f p mechanism:f mechanism:p",
         answers={
             "compare compare()": with_options(
                 "all mechanisms are compared at the same epsilon, so use {}", "--epsilon"
@@ -116,7 +116,7 @@ MEANINGS = (
     SettingMeaning(
         "epsilon target_epsilon mechanism.target_epsilon updates.central_epsilon",
         "the epsilon to guarantee",
-        "eps ε max_epsilon privacy privacy_budget noise noise_multiplier epsilon_target mechanism.target updates.noise",
+        "eps ε max_epsilon privacy privacy_budget noise noise_multiplier epsilon_target mechanism:target updates:noise",
         fallback="max_epsilon",
         answers={
             "audit audit()": with_options(
@@ -148,7 +148,7 @@ MEANINGS = (
     SettingMeaning(
         "peers nodes population data.peers exchange.quorum",
         "the number of peers",
-        "peer node client participant people user parties device sample row data.size data.count",
+        "peer node client participant people user parties device sample row data:size data:count",
         fallback="cluster_size",
         answers={
             "audit audit()": with_options("it audits one cluster, so use {} for its members", "--cluster-size"),
@@ -162,7 +162,7 @@ MEANINGS = (
     SettingMeaning(
         "clusters clusters.count",
         "the number of clusters",
-        "cluster k clusters.k clusters.n clusters.number",
+        "cluster k clusters:k clusters:n clusters:number",
         fallback="cluster_size",
     ),
     SettingMeaning(
@@ -178,19 +178,19 @@ MEANINGS = (
     ),
     SettingMeaning("trust_learner", "the consent to a round that protects only against a curious learner"),
     SettingMeaning(
-        "mechanism mechanism.kind", "the mechanism that protects the labels", "kind mechanism.name mechanism.type"
+        "mechanism mechanism.kind", "the mechanism that protects the labels", "kind mechanism:name mechanism:type"
     ),
     SettingMeaning("exchange exchange.kind", "the way in which the members of a cluster exchange their labels"),
     SettingMeaning(
-        "topology topology.kind", "the graph of the peers' first contacts", "graph topology.name topology.type"
+        "topology topology.kind", "the graph of the peers' first contacts", "graph topology:name topology:type"
     ),
-    SettingMeaning("topology.path", "the file with the links of that graph", "topology.file"),
+    SettingMeaning("topology.path", "the file with the links of that graph", "topology:file"),
     SettingMeaning("learner", "the address of the learner", "server server_address"),
     SettingMeaning("listen", "the address at which this party listens", "host port address server server_address"),
     SettingMeaning(
         "model estimator learner.model updates.model",
         "the kind of model",
-        "base_estimator classifier clf learner learner.name learner.kind learner.type",
+        "base_estimator classifier clf learner learner:name learner:kind learner:type",
         answers={
             "release_labels()": "it trains no model; fit yours to X and y of the result, or use LabelDPClassifier"
         },
@@ -270,7 +270,7 @@ MEANINGS = (
     SettingMeaning(
         "out",
         "the place where the result is saved",
-        "output out_dir output_dir directory save save_to output.path output.file output.dir",
+        "output out_dir output_dir directory save save_to output:path output:file output:dir",
         answers={
             "key": Wording("`run` has the option --out", python="the command `run` saves a whole run"),
             "simulate()": "save the result's model with joblib.dump(run.as_classifier(), FILE), and its table with"
@@ -317,7 +317,7 @@ def _guesses(word: str, taken: Mapping[str, str], section: str) -> Iterator[Sequ
     """Yields what a word can mean: by the table, as a key of another section, as a misspelling, and by its parts."""
     from difflib import get_close_matches  # only now, because every peer imports this module
 
-    yield WORDS.get(f"{section}.{word}", ())
+    yield WORDS.get(f"{section}:{word}", ())
     if section and word in _VAGUE_WORDS:
         return
     bare = _AROUND_A_WORD.sub("", word)  # clients for num_clients
@@ -327,7 +327,7 @@ def _guesses(word: str, taken: Mapping[str, str], section: str) -> Iterator[Sequ
         yield [_exactly(key) for key in taken if word in (key, key.replace(".", "_"), key.partition(".")[2])][:1]
 
     beside = {name.rpartition(".")[2]: [_exactly(name)] for name in taken if name.rpartition(".")[0] == section}
-    known = {other: meant for other, meant in WORDS.items() if "." not in other} | beside
+    known = {other: meant for other, meant in WORDS.items() if other.isidentifier()} | beside
     for spelling in (word, bare):
         yield from (known[one] for one in get_close_matches(spelling, known, n=1, cutoff=_LIKENESS))
 

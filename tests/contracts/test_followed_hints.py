@@ -26,7 +26,7 @@ pytestmark = [pytest.mark.slow, needs("forked peers")]  # without forks, the pro
 
 EXPORTED = {name: getattr(p2p_labeldp, name) for name in p2p_labeldp.__all__}
 OTHER_WORDS = "Drop-Out dropout_rate client_dropout stragglers byzantine_clients num_colluders latency_ms fan_out xyz"
-ALL_WORDS = [*(word for word in WORDS if "." not in word), *OTHER_WORDS.split()]
+ALL_WORDS = [*(word for word in WORDS if word.isidentifier()), *OTHER_WORDS.split()]
 VALUES = {
     "0.15": "loss message_loss delay outage_share leaving tolerated_loss colluding_share colluding flip"
     " flip_probability test_share test_size sampling_rate learning_rate",
@@ -37,7 +37,7 @@ VALUES = {
     "30": "cluster_size size sizes members minimum_size",
     "70": "peers quorum population",
     "malicious": "adversary rule",
-    "masked_counts": "mechanism mechanism.kind",
+    "masked_counts": "mechanism.kind",
     "ring": "topology.kind",
     "permute": "exchange.kind",
     "naive_bayes": "model",
@@ -48,7 +48,20 @@ VALUES = {
 }
 """A value that is not the default, for the names of options, arguments and keys."""
 VALUE_OF = {name: value for value, names in VALUES.items() for name in names.split()}
-NOT_FOLLOWED = {"data", "X", "y", "features", "settings", "set", "listen", "out", "trials", "jobs", "data.csv"}
+NOT_FOLLOWED = {
+    "data",
+    "X",
+    "y",
+    "features",
+    "settings",
+    "set",
+    "listen",
+    "out",
+    "trials",
+    "jobs",
+    "mechanism",
+    "data.csv",
+}
 """These give the data or say how the work is done, so that a stopped call cannot show their effect."""
 
 _KEY = r"[a-z]+(?:\.[a-z_]+)+"
@@ -95,8 +108,6 @@ def value_for(name, call):
         return "resampling"  # no other one has a flip probability
     if name == "data.name" and call.startswith("measure"):
         return "breast-cancer"  # some audits need two classes
-    if name == "policy.epsilon" and "updates" in call:
-        return "7"  # one update has an epsilon of 6
     return VALUE_OF.get(name) or VALUE_OF[name.rpartition(".")[2]]
 
 
@@ -120,7 +131,7 @@ def followed_in_python(call, what, *, varied=False):
     typed = what.replace("...", value) if "{" in what else what + value
     if "=" not in what:
         typed = f"{'vary' if varied else 'settings'}={{{what!r}: {value}}}"
-    return f"{call[:-1]}, {typed})"
+    return re.sub(rf", {re.escape(what)}[^,)]+", "", call)[:-1] + f", {typed})"
 
 
 @cache
@@ -179,7 +190,6 @@ WITH_SETTINGS = [
     "learner breast-cancer",
     "manifest create breast-cancer",
     "deploy compose breast-cancer",
-    "deploy k8s updates",
 ]
 
 

@@ -79,7 +79,7 @@ def test_methods_name_their_arguments_too():
         TypeError, match=re.escape("Accountant.labels() got an unexpected keyword argument 'eps'; did you mean")
     ):
         package.Accountant().labels(eps=1.0)
-    with pytest.raises(TypeError, match="did you mean y=?"):
+    with pytest.raises(TypeError, match="did you mean y="):
         package.LabelDPClassifier().fit([[1.0]], labels=[1])
 
 
