@@ -190,6 +190,7 @@ WITH_SETTINGS = [
     "learner breast-cancer",
     "manifest create breast-cancer",
     "deploy compose breast-cancer",
+    "deploy k8s breast-cancer",
 ]
 
 
