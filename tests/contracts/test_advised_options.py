@@ -99,7 +99,11 @@ EXCEPTIONS = {
         ("config.scopes.", "--engine --flip --pool --set --shards engine= pool= sizes= updates.budget", ANYONE),
         ("config.unused_keys._reason", "--engine engine=", ANYONE),
         ("user_io.meanings.", "--cluster-size --engine --epsilon --flip --mechanism --out --peers --seed", ANYONE),
-        ("user_io.meanings.", "--trials budget= cluster_size= epsilon= flip= peers=", ANYONE),
+        (
+            "user_io.meanings.",
+            "--trials budget= cluster_size= engine= epsilon= flip= mechanism= peers= trials=",
+            ANYONE,
+        ),
         ("user_io.unknown_arguments.", "conditions= overrides= settings=", ANYONE),
     ],
     "an earlier check refuses the same with another remedy, or the case cannot arise": [
