@@ -93,11 +93,10 @@ class DataArguments:
         *,
         classes: Sequence[Any] | None = None,
         seed: int | None = None,
-        engine: str | None = None,
     ) -> JobRequest:
         """Returns the request of a call of the ``job``, a name in ``ENTRY_POINTS``. It reads no table in a file."""
         source, changes = self._source_and_changes(changes, classes)
-        resolved = resolve(source, changes, ENTRY_POINTS[job].on(engine), seed=seed)
+        resolved = resolve(source, changes, ENTRY_POINTS[job], seed=seed)
         left_out = () if self.X is None else left_out_of(self.X, resolved, label=self.label)
         return JobRequest(
             settings=resolved,

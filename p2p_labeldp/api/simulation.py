@@ -177,7 +177,7 @@ def simulate(
     # Build the configuration from the data and the arguments.
     unused = [change for change in changes if groups is not None and change.key in _CLUSTER_KEYS]
     changes = [change for change in changes if change not in unused]
-    request = source.request(changes, "run", JobListener(), classes=classes, seed=run_seed, engine=engine)
+    request = source.request(changes, "run", JobListener(), classes=classes, seed=run_seed)
     resolved, table = request.settings, request.table
     group_names: list[Any] = []
     if groups is not None:

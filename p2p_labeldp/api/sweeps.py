@@ -93,7 +93,7 @@ def sweep(
         if source.file is None and varied.keys() & {"data.name", "data.csv"}:
             raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
         changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
-        request = source.request(changes, "sweep", SweepListener(), seed=seed, engine=engine)
+        request = source.request(changes, "sweep", SweepListener(), seed=seed)
     listener = request.listener
     assert isinstance(listener, SweepListener)
 

@@ -25,6 +25,7 @@ from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.results.mechanism_guarantees import RUN_BY_PEERS
 from p2p_labeldp.runtime.processes import machine_limits
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
+from p2p_labeldp.user_io.remedies import with_options
 
 # Memory of a peer on the virtual engine, with a reserve. Against a malicious learner it calls its whole cluster.
 _VIRTUAL_PEER_BYTES = 300_000
@@ -152,6 +153,6 @@ def _most_virtual_peers(config: Config, limits: MachineLimits) -> float:
 def _too_little_memory(peers: int, most: float, *, needed_by: str) -> ConfigurationError:
     return ConfigurationError(
         f"given, which needs peers that send messages, but the free memory is enough for only about {most:,} of"
-        f" {peers:,}; leave it out, or choose fewer with --peers N",
+        f" {peers:,}; leave it out, or choose fewer with " + with_options("{}", "--peers N"),
         field=needed_by,
     )
