@@ -217,15 +217,16 @@ def two_routes(entry, use, values, key, pair):
     engine = {"engine": use.engine} if use.engine and entry.takes("engine") else {}
     if entry.name == "run()" and "clusters.size" not in values:
         values = {"clusters.count": 2} | values
+    data = FILE if entry.takes_source else "frame"
+    typed = {} if entry.takes_source else with_effect(without(values, TABLE), use_of(use, data))
+    typed = without(typed, ["updates.public_table"])
     for first, second in (pair, pair[::-1]):
         yield entry.call(FILE, file=values | {key: first}, **engine), first
         yield entry.call(FILE, file=values | {key: first}, settings={key: second}, **engine), second
         if name:
             yield entry.call(FILE, file=values | {key: first}, **{name: second}, **engine), second
+        yield entry.call(data, file=values, settings=typed | {key: first}, **engine), first
 
-        data = FILE if entry.takes_source else "frame"
-        typed = {} if entry.takes_source else with_effect(without(values, TABLE), use_of(use, data))
-        typed = without(typed, ["updates.public_table"])
         twice = {key: first, f"{key} ": second}  # a key is read without its spaces
         yield entry.call(data, file=values, settings=typed | twice, **engine), None
         if name:
@@ -238,6 +239,8 @@ def wrong_winners(entry, use, values, key, pair, called):
     """Yields the calls whose round has the wrong one of two values. Adds the entry to ``called`` if one has a round."""
     if key.startswith("data.") and not entry.takes_source:
         return  # the rows of such a learner have no labels, so none are held out
+    if key.startswith("data.") and (use.command, use.pipeline) == ("learner", "updates"):
+        return  # it keeps only the public part of a table
     for call, wanted in two_routes(entry, use, values, key, pair):
         if call is None or (outcome := outcome_of(call)).error:
             continue

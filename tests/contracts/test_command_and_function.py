@@ -10,6 +10,7 @@ import shlex
 from collections import Counter
 from pathlib import Path
 
+import msgspec
 import pytest
 from support import depth
 from support.features import needs
@@ -20,7 +21,7 @@ from support.settings.stopped_calls import outcome_of
 import p2p_labeldp
 from p2p_labeldp import LabelDPError, comparing
 from p2p_labeldp.cli import main
-from p2p_labeldp.results import result
+from p2p_labeldp.results import json_text
 
 pytestmark = [pytest.mark.slow, needs("forked peers"), pytest.mark.filterwarnings("ignore::UserWarning")]
 
@@ -44,7 +45,7 @@ OF_UPDATES = {
     "updates.central_epsilon": ("epsilon", [0.5, 3.0, -1.0]),
     "data.peers": ("peers", [50, 70]),
     "updates.rounds": (None, [2, 3]),
-    "updates.sigma": (None, [0.0, 50.0]),
+    "updates.sigma": (None, [0.001, 50.0]),
     "policy.local_epsilon": (None, [7.0]),
     "mechanism.target_epsilon": (None, [0.3]),
 }
@@ -70,7 +71,9 @@ def drawn_calls(job, rng, *, seed=None, **more):
     keys = OF_UPDATES if pipeline == "updates" else OF_LABELS
     data = rng.choice(["table", FILE, FILE, rng.choice(SOURCES[pipeline])])
     file = {"data.csv": "people.csv", "data.label": "ill", **some(rng, keys, 2)}
-    settings = {key: None if rng.random() < 0.2 else value for key, value in some(rng, keys, 2).items()}
+    settings = some(rng, keys, 2)
+    removable = sorted(settings.keys() - {"mechanism.kind"})  # in a command, its `none` names a mechanism
+    settings |= {key: None for key in removable if rng.random() < 0.2}
     if job == "sweep":
         settings = {"mechanism.tolerated_loss": 0.1, **settings}  # it varies the first fraction
     named = {keys[key][0]: value for key, value in some(rng, keys, 2).items()}
@@ -94,23 +97,26 @@ def test_both_come_to_the_same_settings_or_both_refuse(job, count):
         of_command, of_function = map(outcome_of, calls)
         assert bool(of_command.error) == bool(of_function.error), (calls, of_command.error, of_function.error)
         assert (of_command.values, of_command.facts) == (of_function.values, of_function.facts), calls
+        assert of_command.effort == of_function.effort, calls
         refused[bool(of_command.error)] += 1
     assert min(refused[True], refused[False]) >= count / 6
 
 
-def without_times(record):
-    return {name: value for name, value in record.items() if name != "seconds"}
+def numbers_in(record):
+    """Returns a printed or returned record as JSON has it, without times and without notes, whose remedies differ."""
+    printed = json.loads(json_text.dumps(msgspec.to_builtins(record)))
+    return {name: value for name, value in printed.items() if name not in ("seconds", "notes", "plain_notes")}
 
 
 def figures_of_rows(rows, *names):
     return [[row[name] if isinstance(row, dict) else getattr(row, name) for name in names] for row in rows]
 
 
-MEASURED = ("cluster_size", "flip_probability", "exact_epsilon", "epsilon_lower", "accuracy")
+MEASURED = ("cluster_size", "flip_probability", "epsilon", "epsilon_lower", "accuracy")
 SWEPT = ("seed", "smallest_cluster", "accuracy", "epsilon")
 NUMBERS = {
-    "run": ({}, without_times, lambda done: without_times(json.loads(result.to_json(done.result)))),
-    "compare": ({"trials": 2}, lambda printed: printed, lambda done: json.loads(json.dumps(comparing.plain(done)))),
+    "run": ({}, numbers_in, lambda done: numbers_in(done.result)),
+    "compare": ({"trials": 2}, numbers_in, lambda done: numbers_in(comparing.plain(done))),
     "measure": (
         {"cluster_size": 16, "trials": 200, "steps": 0},
         lambda printed: figures_of_rows(printed["rows"], *MEASURED),
@@ -121,7 +127,7 @@ NUMBERS = {
         lambda printed: figures_of_rows(printed["rows"], *SWEPT),
         lambda done: figures_of_rows(done.rows, *SWEPT),
     ),
-    "federate": ({}, lambda printed: printed["accuracy"], lambda done: json.loads(json.dumps(done.result))),
+    "federate": ({}, numbers_in, lambda done: numbers_in(done.result)),
 }
 """For each job: the arguments that make it quick, and its numbers in the JSON and in the function's result."""
 

@@ -48,12 +48,14 @@ class Outcome:
         facts: What no key says, such as the pipeline, the engine, the seed and the names of the features.
         messages: Warnings and notes.
         written: The values that the learner of a deployment gets from its TOML file and its options.
+        effort: The sizes, trials and steps of a measurement.
     """
 
     values: dict = field(default_factory=dict)
     facts: dict = field(default_factory=dict)
     messages: list = field(default_factory=list)
     written: dict | None = None
+    effort: tuple = ()
     error: str | None = None
 
     def keep(self, config, **facts):
@@ -156,6 +158,7 @@ class _Stops:
         self.stop("optional.updates.experiment:play", self.local_updates)
         self.stop("comparing.result:run_trials", self.comparison)
         self.stop("comparing.curves_result:run_trials", self.comparison)
+        self.watch("measuring:sweep", self.all_sizes)
         self.stop("measuring.computing.all_sizes:measure", self.measurement)
         self.stop("measuring.computing.cluster_audit:ClusterAudit.of_resampling", self.audit)
         self.stop("measuring.computing.cluster_audit:ClusterAudit.of_stated", self.audit_of_mechanism)
@@ -210,6 +213,9 @@ class _Stops:
         if len(configs) > 1:
             self.outcome.facts["epsilons"] = [config.mechanism.target_epsilon for config in configs]
             self.outcome.facts["counts"] = [config.clusters.count for config in configs]
+
+    def all_sizes(self, question, *, sizes, **_):
+        self.outcome.effort = (list(sizes), question.trials, question.steps)
 
     def measurement(self, question, size, *_):
         columns = {} if question.table is None else {"features": question.table.names}
