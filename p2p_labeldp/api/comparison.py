@@ -119,8 +119,9 @@ def compare(
         model: The model to train: ``logistic_regression`` (the default), ``linear_svm``, ``naive_bayes``,
             ``random_forest`` or ``nearest_neighbours``.
         method: As in ``simulate``. ``risk`` leaves out the mechanisms that cannot give risks. If only resampling
-            gets ``risk`` by default, each other mechanism gets the more accurate of ``means`` and ``plain``. Randomized
-            response gets ``risk`` if that is better still.
+            gets ``risk`` by default, each other mechanism gets the more accurate of ``means`` and its own default.
+            Randomized response gets ``risk`` if that is better still. ``corrected`` trains as the paper does: the
+            mechanisms without such a loss get ``plain``.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable. None uses randomness of the operating
             system.

@@ -107,9 +107,9 @@ def simulate(
         model: The model to train: ``logistic_regression`` (the default), ``linear_svm``, ``naive_bayes``,
             ``random_forest`` or ``nearest_neighbours``.
         method: ``plain`` trains on each report as it is. ``means`` pairs it with the mean row of its cluster. ``risk``
-            gives probabilities of the true class. Default: as ``data`` says; otherwise ``risk`` for your own rows where
-            it suits, and ``plain`` for a built-in data set. ``result.learner`` names the method that was used, and says
-            whether the fit converged.
+            gives probabilities of the true class. ``corrected`` is the paper's loss for ``uniform_rr``. Default: as
+            ``data`` says; otherwise ``risk`` for your own rows where it suits, or else ``corrected`` where it exists,
+            or else ``plain``. ``result.learner`` names the method that was used, and says whether the fit converged.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``. Default:
             ``population``, or ``virtual`` for a round with ``conditions``. If peers only leave, ``population`` gives
             the same reports much sooner, but no ``messages``.

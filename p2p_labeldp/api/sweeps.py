@@ -121,6 +121,7 @@ def _run_and_save(
 ) -> Sweep:
     """Runs the sweep, and saves it in ``out`` together with the ``command`` that was typed, if any."""
     jobs, dask = runs.usable_workers(plan.engine, jobs, dask)
+    plan = plan.continued_in(out)
     digests = {point: plan.digest_of(point) for point in plan.grid.points()}  # it can fail, so no file is made yet
     description = settings_file.description(plan, command)
     with saved_runs.opened(out, has_own_rows=plan.grid.first.has_own_rows) as saved:

@@ -18,7 +18,7 @@ WITHOUT_STRONG_FIT = "Flipping alone may do better with the default model and me
 class PairedDifference:
     """The score of resampling minus that of randomized response (``uniform_rr``), on the same held-out rows.
 
-    With logistic regression, and unless the method ``plain`` or ``means`` is demanded, randomized response also gets
+    With logistic regression, and unless a method other than ``risk`` is demanded, randomized response also gets
     fits that know the flip probability. Its best fit counts, so the difference can be smaller than that of the two
     rows. This choice is made on the held-out rows, which favours randomized response slightly.
 

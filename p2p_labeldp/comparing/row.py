@@ -72,6 +72,7 @@ class Compared:
     deployable: bool = False
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CurvePoint:
     """The mean scores of one mechanism at one epsilon, with their 95 % intervals, and what that epsilon means.
@@ -92,6 +93,7 @@ class CurvePoint:
         local_epsilon: Epsilon against all other parties together; infinite if one sees the true labels.
         trusted: Party that sees the true labels.
         left_out: The reason, if the mechanism cannot run at this epsilon. The scores and the guarantee are None then.
+        method: As in ``Compared``. It is also None for the best fit, which is chosen among several.
 
     Example:
         >>> from p2p_labeldp import compare
@@ -114,9 +116,15 @@ class CurvePoint:
     local_epsilon: float | None = None
     trusted: str | None = None
     left_out: str | None = None
+    method: str | None = None
 
 
 def name_of(mechanism: Compared | kinds.Kind) -> str:
     """Returns the name by which tables and figures call a mechanism."""
     name = _NAMES.get(mechanism.key) or mechanism.name
     return name + CLAIMED if mechanism.key == kinds.OWN else name
+
+
+def fit_of(row: Compared | CurvePoint) -> str:
+    """Returns what tables and figures call the fit of a row: its method, ``best fit``, or a dash if it has neither."""
+    return BEST_FIT.removeprefix(", ") if row.name.endswith(BEST_FIT) else row.method or "-"

@@ -20,7 +20,7 @@ Point = tuple[Any, ...]
 
 TRIALS = 5
 MAX_RUNS = 100_000
-_KEY_OF = {name: setting.key for setting in SETTINGS for name in setting.names}
+_KEY_OF = {name: setting.key for setting in SETTINGS for name in setting.names} | {"mechanism": "mechanism.kind"}
 _NOT_VARIED = {
     "output.reports": "a sweep saves no reports; leave it out",
     **{f"data.{name}": "its value is a list; run one sweep for each list" for name in ("classes", *REPEATED)},

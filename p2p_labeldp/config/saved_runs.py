@@ -49,6 +49,10 @@ class _Accuracy(msgspec.Struct):
     non_private: float | None = None
 
 
+class _Training(msgspec.Struct):
+    fitted_to: str = ""
+
+
 class SavedResult(msgspec.Struct):
     """The keys of ``result.json`` that a repeat needs, for rounds of labels and for private updates."""
 
@@ -60,6 +64,7 @@ class SavedResult(msgspec.Struct):
     accuracy: _Accuracy | float | None = None
     versions: dict[str, str] = {}
     columns: dict[str, Any] | None = None
+    learner: _Training | None = None
 
     @property
     def private_accuracy(self) -> float | None:
@@ -191,6 +196,10 @@ def parse(text: str, file: Path) -> SavedSettings:
         # Private updates must not be steered by a protected row, unless a seed has made all rows public.
         is_public = result.pipeline == "labels" or result.seed is not None
         earlier_read = read_as_then(values, version, _reading_of(file), is_public=is_public)
+    if result is not None and result.learner is not None and "corrected" in result.learner.fitted_to:
+        from p2p_labeldp.migrations.corrected_loss import translate_run  # migration: up to 0.15.0, this was `plain`
+
+        translate_run(values, result.learner.fitted_to)
     engine = None if is_real else engine
     return SavedSettings(
         file=file,

@@ -3,6 +3,7 @@
 import os
 from pathlib import Path
 
+from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ConfigurationError
 
 SAVED = "sweep.jsonl"
@@ -23,3 +24,12 @@ def refuse(directory: str | Path, *, field: str) -> None:
     found = ", and ".join(f"{name} for {content}" for name, content in contents.items() if has(name))
     remedy = f"; see {found}" if found else ""
     raise ConfigurationError(f"{str(directory)!r} holds a sweep, and not a saved run{remedy}", field=field)
+
+
+def of_other_versions(directory: Path) -> list[str]:
+    """Returns the paragraphs of ``SETTINGS`` that describe sweeps of other versions."""
+    try:
+        paragraphs = (directory / SETTINGS).read_text(encoding="utf-8-sig", errors="replace").split("\n\n")
+    except OSError, ValueError:  # a new directory, or one that the sweep will refuse
+        return []
+    return [text for text in paragraphs if "\nversion " in text and f" {__version__}\nengine " not in text]

@@ -187,7 +187,9 @@ def check_flip(config: Config, num_classes: int) -> None:
 
 
 def check_method(config: Config, num_classes: int, mechanism: object = None) -> None:
-    """Refuses the method ``risk`` where the learner cannot fit risks. ``mechanism`` is None for resampling."""
+    """Refuses a method with which the learner cannot train. ``mechanism`` is None for resampling."""
+    if config.learner.method == "corrected":
+        _check_corrected_loss(config, mechanism)
     if config.learner.method != "risk":
         return
     if num_classes > 2 and isinstance(mechanism, MaskedCounts | MaskedFeatureSums):
@@ -198,6 +200,20 @@ def check_method(config: Config, num_classes: int, mechanism: object = None) -> 
         )
     if not isinstance(mechanism, UniformRR | no_privacy.NoPrivacy | MaskedCounts | MaskedFeatureSums | None):
         raise risk_method_error()
+
+
+def has_corrected_loss(mechanism: object) -> bool:
+    """Returns whether a mechanism releases a loss that undoes its noise. ``mechanism`` is None for resampling."""
+    return isinstance(mechanism, UniformRR) or getattr(mechanism, "correction", 0) > 0
+
+
+def _check_corrected_loss(config: Config, mechanism: object) -> None:
+    if (model := config.learner.model) != "logistic_regression":
+        problem = f"'corrected' given, but the model {model} has no corrected loss; use logistic_regression, or 'plain'"
+        raise ConfigurationError(problem, field="learner.method")
+    if not has_corrected_loss(mechanism):
+        problem = "'corrected' given, but only the mechanism uniform_rr has a corrected loss; use it, or 'plain'"
+        raise ConfigurationError(problem, field="learner.method")
 
 
 def risk_method_error() -> ConfigurationError:

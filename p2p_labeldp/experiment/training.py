@@ -1,8 +1,8 @@
 """The model of an experiment, and how well it does on the held-out rows.
 
-``learner.method`` chooses among three ways to train: ``plain`` is in ``learning.erm``, ``means`` in
-``learning.cluster_means``, and ``risk`` in ``learning.risk_model``. All read only the mechanism's output, so the choice
-costs no privacy.
+``learner.method`` chooses among four ways to train: ``plain`` is in ``learning.erm``, ``means`` in
+``learning.cluster_means``, ``risk`` in ``learning.risk_model``, and ``corrected`` in ``learning.corrected_loss``. All
+read only the mechanism's output, so the choice costs no privacy.
 """
 
 import math
@@ -40,21 +40,26 @@ from p2p_labeldp.results.risk_figures import RiskFigures, auc, figures_of
 from p2p_labeldp.results.verdict import Verdict, verdict_of
 
 
-def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) -> LearnerMethod:
+def method_of_paper(learner: Learner, mechanism: object) -> LearnerMethod:
+    """Returns how the paper trains: with the mechanism's corrected loss if there is one, or else the ordinary loss."""
+    return "corrected" if learner.model == erm.CORRECTED and config_checks.has_corrected_loss(mechanism) else "plain"
+
+
+def method_for_table(learner: Learner, classes: int, mechanism: object = None) -> LearnerMethod:
     """Returns the method for a user's table: the configured one, or else the one that suits its classes and model."""
     if learner.method is not None:
         return learner.method
-    is_linear_on_resampled = resamples and learner.model == erm.CORRECTED
-    return "risk" if classes == 2 or is_linear_on_resampled else "plain"
+    is_linear_on_resampled = mechanism is None and learner.model == erm.CORRECTED
+    return "risk" if classes == 2 or is_linear_on_resampled else method_of_paper(learner, mechanism)
 
 
 def choose_method(prepared: PreparedRun) -> LearnerMethod:
-    """Returns the method of a run. By default, built-in data sets keep the paper's method, ``plain``."""
+    """Returns the method of a run. By default, built-in data sets are trained as in the paper."""
     learner = prepared.config.learner
     split = prepared.split
     if split.name != user_tables.NAME:
-        return learner.method or "plain"
-    return method_for_table(learner, len(split.label_space), resamples=prepared.mechanism is None)
+        return learner.method or method_of_paper(learner, prepared.mechanism)
+    return method_for_table(learner, len(split.label_space), prepared.mechanism)
 
 
 def with_method(prepared: PreparedRun, method: LearnerMethod) -> PreparedRun:
@@ -74,8 +79,7 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
         prepared.config.learner.model,
         label_space=prepared.split.label_space,
         mechanism=prepared.mechanism,
-        risks=has_risks(prepared),
-        means=choose_method(prepared) == "means",
+        method=choose_method(prepared),
         seed=prepared.public_seed,
     )
     if model is not None and prepared.config.learner.method == "risk" and identify_method(model) != "risk":
@@ -87,14 +91,15 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
 def fit_study(learner: Learner, label_space: LabelSpace, noisy: NoisyReports) -> Any:
     """Like ``fit``, for a study. Its sites have tables, but its learner has prepared no run."""
     method = method_for_table(learner, len(label_space))
-    risks, means = method == "risk", method == "means"
-    return fit_reports(noisy, learner.model, label_space=label_space, risks=risks, means=means)
+    return fit_reports(noisy, learner.model, label_space=label_space, method=method)
 
 
 def identify_method(model: Any) -> str:
-    """Returns the method with which ``fit_reports`` has trained a model: ``plain``, ``means`` or ``risk``."""
+    """Returns the method with which ``fit_reports`` has trained a model."""
     if cluster_means.is_fitted_to_means(model):
         return "means"
+    if hasattr(model, "corrected_"):
+        return "corrected"
     return "risk" if hasattr(model, "calibration_") else "plain"
 
 
@@ -114,7 +119,7 @@ def describe_training(
         fitted_to = "the noisy sums" if to_sums else "labels that are derived from the noisy sums"
     elif method == "means" or (logistic and method == "risk" and noisy.flips is not None):
         fitted_to = "each report with the mean features of its cluster"
-    elif logistic and method == "plain" and noisy.targets is not None:
+    elif method == "corrected":
         fitted_to = "each report with the mechanism's corrected loss"
     else:
         fitted_to = "each report as it is"
@@ -135,9 +140,8 @@ def fit_reports(
     *,
     label_space: LabelSpace,
     mechanism: object = None,
-    risks: bool = True,
+    method: LearnerMethod = "risk",
     seed: int = PUBLIC_SEED,
-    means: bool = False,
 ) -> Any:
     """Returns a model fitted to a mechanism's output; None if there are no reports. Every learner calls this function.
 
@@ -146,25 +150,23 @@ def fit_reports(
         model_name: A key of ``erm.MODELS``.
         label_space: The classes.
         mechanism: The mechanism; None for resampling.
-        risks: Whether to fit a ``RiskModel``. It also needs a mechanism whose noise is known here.
+        method: How to train. ``risk`` falls back to the paper's method if the mechanism's noise is not known here.
         seed: Public seed of the training.
-        means: Whether to use the method ``means``, whatever ``risks`` says.
     """
     if not len(noisy.labels):
         return None
-    if means:
+    if method == "means":
         shares = None if noisy.counts is None else noisy.targets
         return erm.fit_means(
             model_name, noisy.features, noisy.labels, noisy.clusters, label_space=label_space, seed=seed, shares=shares
         )
     classes = len(label_space)
-    if risks and classes == 2 and (sums := _label_sums(noisy, mechanism)) is not None:
+    if method == "risk" and classes == 2 and (sums := _label_sums(noisy, mechanism)) is not None:
         from p2p_labeldp.learning import risk_model
 
         return risk_model.fit(model_name, noisy.features, noisy.labels, sums, label_space=label_space, seed=seed)
     noise = _label_noise(noisy, mechanism, classes)
-    wants_class_risks = risks and classes > 2
-    if wants_class_risks and (flipped := _clusters_and_flips(noisy, mechanism)) is not None:
+    if method == "risk" and classes > 2 and (flipped := _clusters_and_flips(noisy, mechanism)) is not None:
         from p2p_labeldp.learning import risk_model
 
         clusters, flips = flipped
@@ -173,7 +175,12 @@ def fit_reports(
             model_name, noisy.features, reports, label_space=label_space, seed=seed, noise=noise
         )
     if noisy.targets is not None and model_name == erm.CORRECTED:
-        return erm.fit_targets(noisy.features, noisy.targets)
+        if noisy.counts is not None:  # there are no reports, so the ordinary loss gets each cluster's shares as labels
+            return erm.fit_targets(noisy.features, noisy.targets)
+        if method != "plain":
+            model = erm.fit_targets(noisy.features, noisy.targets)
+            model.corrected_ = True
+            return model
     return erm.fit(model_name, noisy.features, noisy.labels, label_space=label_space, seed=seed, noise=noise)
 
 

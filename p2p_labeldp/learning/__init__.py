@@ -7,7 +7,7 @@
   risks and their threshold; and for more classes, ``class_calibration``
 - ``held_out_calibration``: applies these two calibrations to any classifier, also to one that overfits
 - ``convergence``: tells the user, once for a run, that a fit did not converge
-- ``corrected_loss``: loss that corrects for redrawn labels, and its minimiser
+- ``corrected_loss``: loss of the method ``corrected``, which corrects for redrawn labels, and its minimiser
 - ``corrected_logistic``: the same as a scikit-learn classifier (importing it imports scikit-learn)
 - ``from_sums``: logistic regression from noisy sums of features, without labels
 - ``dp_sgd``: private training by a curator, with clipped gradients of random batches

@@ -22,6 +22,7 @@ def rows(runs: Sequence[SavedRun]) -> list[tuple[str, ...]]:
     unproved = ("Epsilon on this network", *("not proved" if is_outside else "-" for is_outside in outside_proof))
     return [
         *differing,
+        ("Training method", *("-" if run.result.learner is None else run.result.learner.method for run in runs)),
         ("Reported", *(f"{losses.outcomes(run.result).get('reported', 0):,}" for run in runs)),
         ("Duration", *(summary.duration(run.result, short=True) or "-" for run in runs)),
         ("Messages", *(summary.messages_per_peer(run.result, unit="per peer") or "-" for run in runs)),

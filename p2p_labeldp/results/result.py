@@ -138,7 +138,7 @@ class LearnerResult(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     method: str
-    """``plain``, ``means`` or ``risk``: the ``learner.method`` that was used, also if the configuration names none."""
+    """The ``learner.method`` that was used, also if none was given: ``plain``, ``means``, ``risk`` or ``corrected``."""
     model: str
     """The classifier, as in ``learner.model``."""
     fitted_to: str

@@ -7,6 +7,7 @@ from statistics import fmean
 from typing import Any
 
 from p2p_labeldp.series.confidence_interval import half_width
+from p2p_labeldp.sweeping.row import METHOD
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +49,8 @@ class PointMeans:
     """Number of runs that resampled within a single cluster. Flipping alone, which has no delta, does not count."""
     exposes_labels: bool
     """Whether some party could see true labels in any run."""
+    learner_method: str | None
+    """How the models were trained; None unless the mechanism is varied, and a run gave a model."""
 
 
 def of_point(settings: dict[str, Any], rows: Sequence[dict[str, Any]]) -> PointMeans:
@@ -80,6 +83,7 @@ def of_point(settings: dict[str, Any], rows: Sequence[dict[str, Any]]) -> PointM
         errors=[row["error"] for row in rows if row["error"] is not None],
         single_cluster_runs=sum(row["clusters"] == 1 and bool(row["delta"]) for row in finished),
         exposes_labels=math.inf in column("local_epsilon"),
+        learner_method=next((row[METHOD] for row in finished if row.get(METHOD)), None),
     )
 
 
@@ -91,7 +95,8 @@ def plain(point: PointMeans) -> dict[str, Any]:
             entry[name] = average.mean
             entry |= {f"{name}_low": average.low, f"{name}_high": average.high, f"{name}_runs": list(average.runs)}
     entry |= {"epsilon": point.epsilon, "delta": point.delta, "local_epsilon": point.local_epsilon}
-    return entry | {"epsilon_proved": point.epsilon_proved}
+    entry["epsilon_proved"] = point.epsilon_proved
+    return entry | ({METHOD: point.learner_method} if "mechanism.kind" in point.settings else {})
 
 
 def _of_shares(values: Iterable[float | None]) -> Average:

@@ -58,11 +58,15 @@ COLUMNS: dict[str, Callable[[Run], Any] | None] = {
 ``of_run`` fills those without a function, because a run that could not start has them too. A new column comes last,
 since programs may count columns.
 """
+METHOD = "learner_method"
+"""A further column of a sweep over mechanisms, whose default fits differ. Other sweeps do without its words, because
+programs average whole tables."""
 
 
 def figures_of(run: Run) -> dict[str, Any]:
     """Returns the cells that a finished run fills, by their column."""
-    return {name: read(run) for name, read in COLUMNS.items() if read is not None}
+    cells = {name: read(run) for name, read in COLUMNS.items() if read is not None}
+    return cells | {METHOD: run.result.learner and run.result.learner.method}
 
 
 def are_complete(figures: Mapping[str, Any]) -> bool:
@@ -73,4 +77,5 @@ def are_complete(figures: Mapping[str, Any]) -> bool:
 def of_run(settings: Mapping[str, Any], figures: Mapping[str, Any], *, seed: int, error: str | None) -> dict[str, Any]:
     """Returns the row of a run at the point with these ``settings``."""
     cells = {**figures, "seed": seed, "error": error, "private": False}  # the file may be passed on alone
-    return {**settings, **{name: cells.get(name) for name in COLUMNS}}
+    names = [*COLUMNS, METHOD] if "mechanism.kind" in settings else COLUMNS
+    return {**settings, **{name: cells.get(name) for name in names}}

@@ -14,7 +14,8 @@ import numpy as np
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.comparing.computing import flip_likelihood, methods
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, Learner
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy, require_held_out
@@ -89,14 +90,20 @@ def run(
     results = []
     with shared_work.sharing():
         for config in configs:
-            trial = experiment.prepare(config, engine="population", **data.of_trial(number))
+            trial = experiment.prepare(_of_resampling(config), engine="population", **data.of_trial(number))
             require_held_out(trial.split, by="a comparison")
             if trial.division_note:
                 mixed_columns.log(plainly(trial.division_note))
-            results.append(_score_mechanisms(trial, own, _score_baselines(trial)))
+            results.append(_score_mechanisms(trial, own, _score_baselines(trial), config.learner))
             if on_epsilon is not None:
                 on_epsilon()
     return results
+
+
+def _of_resampling(config: Config) -> Config:
+    """With the method ``corrected``, a mechanism that has no such loss gets the ordinary one, as in the paper."""
+    is_as_in_paper = config.learner.method == "corrected" and config.learner.model == erm.CORRECTED
+    return with_value(config, "learner.method", "plain") if is_as_in_paper else config
 
 
 def _score_baselines(trial: PreparedRun) -> dict[str, TrialScores]:
@@ -111,7 +118,9 @@ def _score_baselines(trial: PreparedRun) -> dict[str, TrialScores]:
     }
 
 
-def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[str, TrialScores]) -> Trial:
+def _score_mechanisms(
+    trial: PreparedRun, own: Sequence[Kind], baselines: dict[str, TrialScores], given: Learner
+) -> Trial:
     split = trial.split
     classes = len(split.label_space)
     sizes = trial.sizes.tolist()
@@ -128,6 +137,8 @@ def _score_mechanisms(trial: PreparedRun, own: Sequence[Kind], baselines: dict[s
                 kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes)
             )
             released = dataclasses.replace(trial, kind=kind, mechanism=mechanism)
+            if given.method == "corrected":
+                released = training.with_method(released, training.method_of_paper(given, mechanism))
             config_checks.check_method(trial.config, classes, mechanism)
             with convergence.watched() as in_round:  # masked feature sums fit a model there
                 noisy = run_round.play(released, run_round.NoProgress()).noisy

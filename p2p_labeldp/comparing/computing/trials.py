@@ -145,13 +145,15 @@ def _points(comparison: ComparisonRecord, trials: Sequence[Trial], own: Sequence
         point = replace(
             point, against=row.against, delta=row.delta, local_epsilon=row.local_epsilon, trusted=row.trusted
         )
+        point = replace(point, method=row.method)
         accuracies, aucs = (summary.values_of(scores, metric) for metric in ("accuracy", "auc"))
         yield _with_means(point, comparison, accuracies, aucs)
         if kind.key == uniform_rr.KIND.key:
             accuracies = summary.best_flipping(trials, "accuracy")
             aucs = aucs and summary.best_flipping(trials, "auc")
-            name += BEST_FIT if trials[0].strong_flipping else ""
-            yield _with_means(replace(point, key=BEST_FLIPPING, name=name), comparison, accuracies, aucs)
+            if trials[0].strong_flipping:
+                point = replace(point, name=name + BEST_FIT, method=None)
+            yield _with_means(replace(point, key=BEST_FLIPPING), comparison, accuracies, aucs)
 
 
 def _with_means(

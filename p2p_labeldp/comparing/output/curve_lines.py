@@ -28,6 +28,15 @@ class CurveLine:
         return self.name.removesuffix(BEST_FIT)
 
     @property
+    def methods(self) -> str:
+        """The method of its models; empty if they have none. It can differ between the epsilons."""
+        return " or ".join(dict.fromkeys(point.method for point in self.points if point.method))
+
+    @property
+    def name_with_fit(self) -> str:
+        return f"{self.name}, {self.methods}" if self.methods else self.name
+
+    @property
     def against(self) -> str:
         return str(self._weakest.against)
 

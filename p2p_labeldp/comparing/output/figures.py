@@ -61,7 +61,7 @@ def panel(curves: CurvesRecord, metric: Score, *, axes: Any = None) -> Any:
     lines = curve_lines.drawn_lines(curves)
     handles = _draw_scores(axes, curves, lines, metric)
     axes.set_title(_title(curves), **_AS_TYPED)
-    labels = [f"{line.name}: {line.against}; δ {_delta(line) if line.delta else '= 0'}" for line in lines]
+    labels = [f"{line.name_with_fit}: {line.against}; δ {_delta(line) if line.delta else '= 0'}" for line in lines]
     heading = "ε holds against (dashed: somebody sees the true labels)"
     legend = axes.legend(handles, labels, title=heading, fontsize="x-small", title_fontsize="x-small", loc="best")
     for text in legend.get_texts():
@@ -87,7 +87,7 @@ def _fill(made: Any, curves: CurvesRecord, metrics: Sequence[Score]) -> list[Any
     table.set(xlim=(0, 1), ylim=(rows - 0.5, -0.5))
     table.set_axis_off()
     _draw_guarantees(table, lines)
-    table.text(0, len(lines) + 0.8, "\n".join(notes), va="top", fontsize=8, color=plots.LOCAL)
+    table.text(0, len(lines) + 0.8, "\n".join(notes), va="top", fontsize=8, color=plots.LOCAL, **_AS_TYPED)
     made.sca(panels[0])  # so that `pyplot.title` and the like do not go to the table
     return panels
 
@@ -200,9 +200,11 @@ def _notes(curves: CurvesRecord, lines: Sequence[CurveLine], metrics: Sequence[S
     trials = {metric.printed: scores.trials_behind(curves.comparisons[0], metric) for metric in metrics}
     counts = set(trials.values())
     behind = counts.pop() if len(counts) == 1 else " and ".join(f"{count} ({name})" for name, count in trials.items())
+    fits = [f"{line.methods} for {line.name}" for line in lines if line.methods]
     notes = [
         f"Means of {behind} with approximate {100 * CONFIDENCE:.0f} % intervals.",
         "They use the true labels, so they are not private.",
+        *([f"Fitted with the method {', '.join(fits)}."] if fits else []),
         curve_lines.about_learner(curves),
         "Only DP-SGD also protects the features.",
     ]

@@ -7,7 +7,7 @@ from p2p_labeldp.comparing.output import scores
 from p2p_labeldp.comparing.output.curve_lines import NO_PRIVACY, CurveLine, delta_of, local_epsilon_of
 from p2p_labeldp.comparing.output.scores import mean_of
 from p2p_labeldp.comparing.record import ComparisonRecord, CurvesRecord, leading
-from p2p_labeldp.comparing.row import CONSTANT, Compared, name_of
+from p2p_labeldp.comparing.row import BEST_FIT, CONSTANT, Compared, fit_of, name_of
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports.terminal.layout import TextTable
 from p2p_labeldp.results.leading_score import Score
@@ -26,12 +26,13 @@ def main_scores(comparison: ComparisonRecord) -> TextTable:
     score = leading(comparison)
     rows = scores.with_best_fit(comparison)
     columns = {
-        "mechanism": [_name(row, score) for row in rows],
+        "mechanism": [_name(row, score).removesuffix(BEST_FIT) for row in rows],
+        "fit": [fit_of(row) for row in rows],
         score.printed: [f"{mean_of(row, score):.3f}" for row in rows],
-        "epsilon holds against": [row.against for row in rows],
+        "epsilon holds against": [row.against.removeprefix("the ").replace("of the ", "of ") for row in rows],
         "local": ["none" if math.isinf(row.local_epsilon) else places_up(row.local_epsilon) for row in rows],
     }
-    return TextTable(_rows_of(columns), list(columns), sides="<><>")
+    return TextTable(_rows_of(columns), list(columns), sides="<<><>")
 
 
 def all_scores(comparison: ComparisonRecord) -> TextTable:
@@ -71,13 +72,13 @@ def scores_by_epsilon(curves: CurvesRecord, lines: Sequence[CurveLine], epsilons
     rows = []
     for line in lines:
         means = {point.epsilon: f"{mean_of(point, score):.3f}" for point in line.points}
-        rows.append([line.name, *(means.get(epsilon, "-") for epsilon in epsilons)])
+        rows.append([line.name_with_fit, *(means.get(epsilon, "-") for epsilon in epsilons)])
     return TextTable(rows, ["epsilon", *(f"{epsilon:g}" for epsilon in epsilons)])
 
 
 def fitting_epsilons(epsilons: Sequence[float], lines: Sequence[CurveLine]) -> Sequence[float]:
     """Returns as many epsilons as fit beside the names of the lines, evenly spread from the first to the last."""
-    name_width = max(len(line.name) for line in lines)
+    name_width = max(len(line.name_with_fit) for line in lines)
     column_width = 2 + max(len("0.000"), *(len(f"{epsilon:g}") for epsilon in epsilons))
     count = min(_MOST_EPSILONS, (_WIDTH - name_width) // column_width)
     if len(epsilons) <= count:
@@ -91,14 +92,15 @@ def all_points(curves: CurvesRecord) -> TextTable:
     points = [point for point in curves.points if not point.left_out and point.key not in (NO_PRIVACY, CONSTANT)]
     intervals = [scores.interval_of(point, score) for point in points]
     columns = {
-        "mechanism": [point.name for point in points],
+        "mechanism": [point.name.removesuffix(BEST_FIT) for point in points],
+        "fit": [fit_of(point) for point in points],
         "epsilon": [f"{point.epsilon:g}" for point in points],
         score.printed: [f"{mean_of(point, score):.3f}" for point in points],
         _INTERVAL: ["none" if ends is None else _cell(*ends) for ends in intervals],
         "delta": [digits_up(delta_of(point)) for point in points],
         "local": [places_up(local_epsilon_of(point)) for point in points],
     }
-    return TextTable(_rows_of(columns), list(columns))
+    return TextTable(_rows_of(columns), list(columns), sides="<<")
 
 
 def guarantees(lines: Sequence[CurveLine]) -> TextTable:

@@ -26,4 +26,7 @@ def table_of(curves: CurvesRecord) -> str:
     first = curves.comparisons[0]
     source = "true labels, not private"
     about = {"data": curves.data, "trials": first.trials, "scores_from": source, "auc_trials": first.auc_trials}
-    return as_csv([asdict(point) | about for point in curves.points])
+    records = [asdict(point) | about for point in curves.points]
+    for record in records:
+        record["method"] = record.pop("method")  # a new column comes last, since programs may count columns
+    return as_csv(records)

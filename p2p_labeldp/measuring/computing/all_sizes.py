@@ -75,7 +75,7 @@ def sweep(
     here = dask is None and min(jobs, len(missing)) <= 1  # the callbacks cannot go to another process
     if not here:
         missing.reverse()  # the longest first, so that no worker is left alone with it at the end
-    work = partial(_row_of, question, audited)
+    work = partial(_row_of, kept.continued(question), audited)
     if here:
         work = partial(work, playing=playing, progress=progress)
     with shared_work.sharing(), closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:

@@ -7,11 +7,14 @@ audit is kept.
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
+from p2p_labeldp._version import __version__
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.row import Row, from_line, to_line
+from p2p_labeldp.mechanisms import uniform_rr
 from p2p_labeldp.reports import plots
 from p2p_labeldp.series import row_file
 
@@ -44,11 +47,28 @@ class SavedRows:
         """Like ``answers``, but also with the rows whose accuracy has to be measured again."""
         return {row.cluster_size: row for row in self._audited(settings)}
 
+    def continued(self, question: MeasureSettings) -> MeasureSettings:
+        """Returns the settings whose new rows are like the saved rows of these settings."""
+        if not self._has_earlier_flipping(question):
+            return question
+        from p2p_labeldp.migrations import corrected_loss  # migration: up to 0.15.0, `plain` could mean `corrected`
+
+        config = corrected_loss.of_measurement(question.config, self._rows)
+        return question if config == question.config else replace(question, config=config)
+
+    def _has_earlier_flipping(self, question: MeasureSettings) -> bool:
+        return question.kind == uniform_rr.KIND and any(row.version != __version__ for row in self._rows)
+
     def _audited(self, question: MeasureSettings) -> list[Row]:
+        rows = self._rows
+        if self._has_earlier_flipping(question):
+            from p2p_labeldp.migrations import corrected_loss  # migration: as above
+
+            rows = corrected_loss.measured_rows(question.config, rows)
         wanted = (*question.measured, config_hash(question.config), question.seed, question.confidence)
         return [
             row
-            for row in self._rows
+            for row in rows
             if (row.engine, row.peers, row.mechanism, row.config_hash, row.seed, row.confidence) == wanted
             and row.table == question.table_digest
             and row.adversary == question.adversary_at(row.cluster_size)

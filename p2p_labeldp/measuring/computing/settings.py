@@ -104,7 +104,8 @@ class MeasureSettings:
         classes = self._read_data()
         self._check_built_in(classes)
         config_checks.check_flip(self.config, classes)
-        config_checks.check_method(self.config, classes)
+        if self.kind is None:
+            config_checks.check_method(self.config, classes)
         if self.trials is not None:
             check_count(self.trials, "trials", least=2)
         check_steps(self.steps)

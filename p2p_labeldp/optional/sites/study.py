@@ -124,7 +124,7 @@ class Study(Part, frozen=True, kw_only=True):
     model: ModelName = "logistic_regression"
     """As ``learner.model`` in a configuration."""
     method: LearnerMethod | None = None
-    """As ``learner.method`` in a configuration. The default is that of a user's table."""
+    """As ``learner.method`` in a configuration, except ``corrected``. The default is that of a user's table."""
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
     """Private networks in which sites may be called, such as ``10.8.0.0/16``. Default: only public addresses."""
     phase_seconds: Annotated[float, Meta(gt=0, le=3600)] = 600.0
@@ -137,6 +137,8 @@ class Study(Part, frozen=True, kw_only=True):
         _check_names([*self.features, self.label], "features and label")
         with renaming_field({"label space": "classes"}):
             LabelSpace(classes=self.classes)
+        if self.method == "corrected":
+            raise ConfigurationError("'corrected' given, but a study has no such loss; use 'plain'", field="method")
         if not self.start.least <= self.start.enough <= len(self.sites):
             allowed = f"start.least ({self.start.least}) to the number of sites ({len(self.sites)})"
             raise ConfigurationError(f"{self.start.enough} given; it must be {allowed}", field="start.enough")

@@ -46,7 +46,6 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("Model", *("-" if run.result.verdict is None else run.result.verdict.usefulness.value for run in runs)),
         *([("AUC", *aucs)] if set(aucs) != {"-"} else []),
         ("Accuracy", *(_format_accuracy(run.result.accuracy) for run in runs)),
-        ("Training method", *("-" if run.result.learner is None else run.result.learner.method for run in runs)),
         ("Known seed (not private)", *("no" if run.result.seed is None else "yes" for run in runs)),
         *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),
         ("Data", *(run.data for run in runs)),

@@ -41,7 +41,7 @@ def run_batch(plan: SweepPlan, batch: Sequence[Task]) -> list[RunOutcome]:
 def run_one(plan: SweepPlan, task: Task) -> RunOutcome:
     """Runs a point with one seed. Warnings are collected, so that each is shown only once."""
     point, digest, seed = task
-    resolved = plan.grid.at(point)._replace(seed=seed)
+    resolved = plan.at(point)._replace(seed=seed)
     table = varied_tables.prefix(plan.grid, resolved.config)
     listener = _SweptRunListener()
     try:

@@ -3,12 +3,15 @@
 import hashlib
 import json
 import sys
+from collections.abc import Callable
+from pathlib import Path
 from typing import NamedTuple
 
 from p2p_labeldp import experiment
-from p2p_labeldp.config import Config, Data, config_hash, text_files
+from p2p_labeldp.config import Config, Data, config_hash, saved_sweeps, text_files
 from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.config.origins import with_value
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.experiment import config_checks, preparation, quicker_engine, suggested_clusters
@@ -30,6 +33,22 @@ class SweepPlan(NamedTuple):
     tables: dict[Data, UserTable | None]
     digests: dict[Data, str]  # of the data, with the code that runs on them
     training_rows: dict[Data, int]
+    translate: Callable[[Config], Config] | None = None  # for a sweep that an earlier version has begun
+
+    def at(self, point: Point) -> Resolved:
+        """Returns the settings with which a point runs."""
+        resolved = self.grid.at(point)
+        return resolved if self.translate is None else resolved._replace(config=self.translate(resolved.config))
+
+    def continued_in(self, directory: Path | None) -> SweepPlan:
+        """Returns the plan whose runs are like those that the same settings have saved in this directory."""
+        if directory is None or not (earlier := saved_sweeps.of_other_versions(directory)):
+            return self
+        from p2p_labeldp.migrations import corrected_loss  # migration: up to 0.15.0, `plain` could mean `corrected`
+
+        configs = [self.grid.at(point).config for point in self.grid.points()]
+        is_earlier = corrected_loss.continues_sweep(earlier, configs)
+        return self._replace(translate=corrected_loss.translated) if is_earlier else self
 
     def table_for(self, config: Config) -> UserTable | None:
         """Returns the user's table of a point; None for a built-in data set."""
@@ -50,7 +69,7 @@ class SweepPlan(NamedTuple):
 
     def digest_of(self, point: Point) -> str:
         """Returns a digest of all that decides the rows of a point but the seed, by which saved runs are recognised."""
-        resolved = self.grid.at(point)
+        resolved = self.at(point)
         config = resolved.config
         settings = config_hash(config), sorted(resolved.given), resolved.source.is_table  # origins decide the clusters
         graph = config.topology.path and text_files.read(config.topology.path, field="topology.path")

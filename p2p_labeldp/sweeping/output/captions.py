@@ -47,6 +47,17 @@ def cautions(sweep: SweepRecord) -> Iterator[str]:
         yield f"Defaults that also change: {', '.join(dict.fromkeys(names))}."
 
 
+def fits(sweep: SweepRecord) -> Iterator[str]:
+    """Yields a sentence with the method of each mechanism, if several are compared."""
+    mechanisms: dict[str, dict[str, None]] = {}
+    for point in points_of(sweep):
+        if point.learner_method is not None:
+            mechanisms.setdefault(point.learner_method, {})[point.settings["mechanism.kind"] or "the default"] = None
+    if mechanisms:
+        listed = (f"{method} for {' and '.join(names)}" for method, names in mechanisms.items())
+        yield f"Fitted with the method {', '.join(listed)}."
+
+
 def where(varied: Mapping[str, Sequence[Any]], points: Sequence[Mapping[str, Any]]) -> str:
     """Begins a sentence about some points. It names the values that they have, and counts them if others have these.
 

@@ -265,6 +265,7 @@ def _caption(sweep: SweepRecord) -> Iterator[str]:
     """Yields what a reader must know to quote the figure. The panels can be read without it."""
     if sweep.trials > 1:
         yield "Bars are approximate 95 % intervals, and dots single runs."
+    yield from captions.fits(sweep)
     for sentence in captions.guarantee(sweep):
         yield sentence.replace("epsilon", "ε").replace("delta", "δ")
     if _count_of_lines(sweep) > _MOST_LINES:

@@ -37,6 +37,9 @@ def table(sweep: SweepRecord, points: Sequence[PointMeans], *, verbose: bool) ->
     settings = [
         [name_of(key), *(value_of(key, point.settings[key], varied[key]) for point in points)] for key in varied
     ]
+    if any(point.learner_method not in (None, point.settings.get("learner.method")) for point in points):
+        settings.append(["fit", *(point.learner_method or "-" for point in points)])
+    sides = "<" * len(settings)
     if any(point.epsilon_proved is False for point in points):
         settings.append(["", *("*" * (point.epsilon_proved is False) for point in points)])
     of_scores = [_score_column(sweep, points, score) for score in scores.shown(sweep)]
@@ -47,7 +50,7 @@ def table(sweep: SweepRecord, points: Sequence[PointMeans], *, verbose: bool) ->
         constant = [column for column in kept if len(set(column[1:])) == 1]
         kept.remove((constant or kept)[-1])
     headings, *rows = zip(*needed, *kept, strict=True)
-    return layout.TextTable(rows, headings, sides="<" * len(sweep.varied)), kept == further
+    return layout.TextTable(rows, headings, sides=sides), kept == further
 
 
 def _width(columns: Sequence[_Column]) -> int:
