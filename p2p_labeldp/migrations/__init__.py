@@ -10,6 +10,7 @@ Each module opens one kind of stored thing:
     corrected_loss.py       keeps the corrected loss for what was saved when the method ``plain`` meant it
     stored_sentences.py     finds mechanism, methods and remedies in the sentences of an old result
     earlier_baselines.py    compares the model of an old result with the best constant
+    message_counts.py       says that an old result has counted the learner's messages too
     statements.py           what ``verify`` accepts in an old ``guarantee.json``
     class_statements.py     calculates an old statement with more than two classes
     pickled_plans.py        finds the rule of a pickled ``RosterPlan``

@@ -3,6 +3,7 @@
 The terminal, the report page and the dashboard all show these texts. ``privacy_answer`` has those on the guarantee.
 """
 
+from p2p_labeldp._version import __version__
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.leading_score import Score, flags_rare_cases, leading_score
@@ -38,11 +39,15 @@ def duration_in_vain(result: Result) -> str:
 
 
 def messages_per_peer(result: Result, *, unit: str = "messages per peer") -> str:
-    """States the mean number of messages for each peer; empty if none were counted. A real learner counts its own."""
+    """States how many messages a peer sent on average; empty if none were counted. A real learner counts its own."""
     peers = result.peers + count_stranded(result.turnout)
     if not result.messages or not peers:
         return ""
     sender = "" if is_simulated(result) else " from the learner"
+    if not sender and result.versions.get("p2p_labeldp", __version__) != __version__:
+        from p2p_labeldp.migrations import message_counts  # migration: up to 0.15.0, the learner's were added
+
+        sender = message_counts.remark_on(result)
     return f"{result.messages / peers:,.1f} {unit}{sender}"
 
 

@@ -223,10 +223,10 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     ``report`` when all peers are done. On the virtual engine, these four are in simulated seconds. A real learner gives
     only ``total``."""
     messages: int | None
-    """Messages sent, requests and replies; null where there are none. A real learner counts only its own, and gives
-    null after a restart, which loses the count."""
+    """Requests and replies that the peers sent; null where there are none. Up to version 0.15.0, a simulation added the
+    learner's. A real learner counts only its own, and gives null after a restart, which loses the count."""
     bytes: int | None
-    """Size of the messages; null without a real network, or if ``messages`` is."""
+    """Size of these messages; null without a real network, or if ``messages`` is."""
     config_hash: str
     """SHA-256 of the configuration. A key that a later version adds changes it only if the key is not at its
     default."""

@@ -15,6 +15,8 @@ from collections.abc import Callable, Mapping
 from enum import Enum
 from typing import Any
 
+from msgspec import UNSET
+
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
 from p2p_labeldp.runtime.address import Address
@@ -77,6 +79,11 @@ class StateMachine(ABC):
     def lacks(self) -> str | None:
         """Reason why the state machine cannot serve other peers yet, or None."""
         return None
+
+    @property
+    def times_requests(self) -> bool:
+        """Whether events may show when its requests ended."""
+        return False
 
     def hides(self, kind: type[Message]) -> bool:
         """Whether logs, events and counts must now leave out the requests of this kind, and their replies."""
@@ -234,6 +241,7 @@ class StateMachine(ABC):
                     about=type(message).__name__,
                     sent=len(encode(message)),
                     received=0 if reply is None else len(encode(reply)),
+                    end=now if self.times_requests else UNSET,
                 )
             )
         if reply is not None:

@@ -14,7 +14,7 @@ from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import masked_rounds, mechanism_guarantees, saved_model, turnout
+from p2p_labeldp.results import masked_rounds, mechanism_guarantees, peer_table, saved_model, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result, infer_engine
@@ -90,7 +90,8 @@ def further_files(statement: Statement, directory: Path) -> Iterator[Check]:
     present = [name for name in _MODEL_FILES if name in names]
     if present or statement.model:
         yield _model(statement, directory, present)
-    if others := sorted(names.difference(_CHECKED_FILES, _MODEL_FILES, [ORIGINS])):  # origins claim nothing
+    without_claims = [ORIGINS] if statement.seed is None else [ORIGINS, peer_table.NAME]
+    if others := sorted(names.difference(_CHECKED_FILES, _MODEL_FILES, without_claims)):
         more = f" and {len(others) - _NAMED_FILES} more" if len(others) > _NAMED_FILES else ""
         yield unchecked("other files", f"the statement does not cover {', '.join(others[:_NAMED_FILES])}{more}")
 

@@ -77,8 +77,7 @@ class LossySender:
             if request_delay < math.inf:
                 self._start(self._deliver_late(key, to, body, delay=request_delay, counted=counted))
             elif counted:
-                self.traffic.messages_sent += 1
-                self.traffic.bytes_sent += len(body)
+                self.traffic.count_request(key.peer_id, body)
             if on_move is not None:
                 on_move(Transit.SENT)
             await self._sleep(timeout)

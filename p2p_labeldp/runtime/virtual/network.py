@@ -135,6 +135,7 @@ class VirtualNetwork:
         self.now = 0.0
         self.events: list[Event] = []
         self.messages = 0
+        self.on_message: Callable[[bytes, AnyMessage], None] | None = None  # gets each counted one, with its sender
         self.tampers: dict[bytes, Tamper] = {}
         self.taps: list[Tap] = []
         self.needs_addresses = False  # whether a request arrives only if it names its recipient's present address
@@ -350,13 +351,19 @@ class VirtualNetwork:
         if process is None or self.now < process.blocked_until or process.waiting or cut_off:
             return None
         reply = process.machine.receive(message, sender, self._clock(process))
-        self.messages += 2
+        self._count_message(sender, message)
+        self._count_message(to, reply)
         return reply if self._run_effects(process) is not None else None
 
     def inject(self, sender: bytes, to: bytes, message: AnyMessage) -> None:
         """Sends a message of a Byzantine party, whose reply is ignored."""
-        self.messages += 1
+        self._count_message(sender, message)
         self.at(self.now + self._links.latency(), self._arrive, _VirtualRequest(sender, to, message, None))
+
+    def _count_message(self, sender: bytes, message: AnyMessage) -> None:
+        self.messages += 1
+        if self.on_message is not None:
+            self.on_message(sender, message)
 
     def _send(self, process: _Process, send: Send) -> None:
         """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
@@ -400,7 +407,8 @@ class VirtualNetwork:
         self._run_effects(process)
 
     def _transmit(self, request: _VirtualRequest) -> None:
-        self.messages += request.counted
+        if request.counted:
+            self._count_message(request.sender, request.message)
         in_time = False
         for latency in self._links.arrivals():
             if self._links.has_regions:
@@ -448,7 +456,8 @@ class VirtualNetwork:
     ) -> None:
         if not process.running:
             return
-        self.messages += request.counted
+        if request.counted:
+            self._count_message(request.to, reply)
         if self._watcher is not None:
             self._watcher.replied(request.to, request.sender, request.message, reply, clock)
         carried = self._carry_over_link(request.to, request.sender, reply)

@@ -9,7 +9,7 @@ import re
 import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from http import HTTPStatus
 from typing import Self, TypeGuard
@@ -255,8 +255,7 @@ class HttpClient:
                 keep_alive=keeps_alive, idle_seconds=idle, resolver=self._names
             )
         sent = signing.sign_post(key, to, body, now=self._clock())
-        traffic.messages_sent += 1
-        traffic.bytes_sent += len(body)
+        traffic.count_request(key.peer_id, body)
         answer = await posting.post(
             *place,
             ROUTE,
@@ -323,3 +322,12 @@ class TrafficCount:
     bytes_sent: int = 0
     messages_received: int = 0
     bytes_received: int = 0
+    by_sender: dict[bytes, TrafficCount] = field(default_factory=dict)
+    """Further counts of single senders, by their ids. Only those are kept that the owner of the client has added."""
+
+    def count_request(self, sender: bytes, body: bytes) -> None:
+        """Counts a request that leaves."""
+        self.messages_sent += 1
+        self.bytes_sent += len(body)
+        if (own := self.by_sender.get(sender)) is not None:
+            own.count_request(sender, body)
