@@ -18,6 +18,7 @@ from unittest import mock
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.engines import virtual
+from p2p_labeldp.events import Traffic
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Digest, Message, Offer, Push, RosterReply
 from p2p_labeldp.results import gossip_spread
@@ -56,14 +57,15 @@ def count(settings: list[str], seed: int, *, short: bool) -> None:
     with mock.patch.object(VirtualNetwork, "_reply", counting):
         played = virtual.play(local)
     gossip, peers = gossip_spread.of_events(played.events, fan_out=local.terms.fan_out), len(local)
+    total = sum(event.messages for event in played.events if isinstance(event, Traffic))
     print(
-        f"seed {seed}: {len(played.collected.reports):,} reports, {played.messages:,} messages,"
-        f" {played.messages / peers:.1f} for each peer; {gossip_spread.sentence(gossip)};"
+        f"seed {seed}: {len(played.collected.reports):,} reports, {total:,} messages with the learner's,"
+        f" {played.messages / peers:.1f} from each peer; {gossip_spread.sentence(gossip)};"
         f" {messages[WITH_RECORDS] // 2} rosters with records"
     )
-    messages["manifest, and lost requests"] = played.messages - messages.total()
+    messages["manifest, and lost requests"] = total - messages.total()
     for kind, number in [] if short else messages.items():
-        print(f"    {kind:30}{number / peers:7.2f} messages and {size[kind] / peers:7.0f} bytes for each peer")
+        print(f"    {kind:30}{number / peers:7.2f} messages and {size[kind] / peers:7.0f} bytes, divided by the peers")
 
 
 def main() -> None:

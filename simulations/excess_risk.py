@@ -31,8 +31,7 @@ logistic loss with |w| <= 4 is computed in the same way. So no solver and no tes
 - "Every margin": |g| = 0.8/2^j in cluster j. At each n one of the margins is the hardest, so this single distribution
   has the exponent of the worst case.
 - "Wide": |g| = 0.8. Estimation is easy, and only the bias remains.
-- Heterogeneity: one cell of each cluster, of mass a, has -g. So phi = 4 a (1-a) mean |g|, as heterogeneity.py computes
-  it.
+- Heterogeneity: one cell of each cluster, of mass a, has -g. So phi = 4 a (1-a) mean |g|.
 
 The floor tau is phi/4, or 0.01 for phi = 0. ClusterRR spends half of epsilon on the counts. Algorithm 2 uses the
 smallest flip probability for (eps, 1/s^2). Claim 1: every margin, s = 2^9 to 2^15, eps 0.5. Claim 2: the same with a =

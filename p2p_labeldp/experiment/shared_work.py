@@ -5,9 +5,10 @@ they have the same rows, the same clusters and the same model without privacy, a
 Inside a block ``with sharing():``, each of them is computed once. The code of a run is the same with and without the
 block, and so is its result.
 
-Rows and clusters can be large, so only the latest of each are kept. Order the runs so that the seed and the data change
-most slowly, and then the clusters. Of a model without privacy only its scores are kept, so these are shared in any
-order. All of it is dropped when the block ends, because it comes from the user's true labels.
+Rows, their estimated label distributions and clusters can be large, so only the latest of each are kept. Order the runs
+so that the seed and the data change most slowly, and then the clusters. Of a model without privacy only its scores are
+kept, so these are shared in any order. All of it is dropped when the block ends, because it comes from the user's true
+labels.
 
 Each value is kept under a *key*, which must have everything that the value depends on. Callers must not change a value.
 """
@@ -20,14 +21,16 @@ from typing import Any, cast
 
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.learning.terms import Floats
 
 
 @dataclass(slots=True)
 class _Kept:
-    """The values of one block by their keys. The first two dictionaries have at most one entry."""
+    """The values of one block by their keys. All but the last have at most one entry."""
 
     splits: dict[Hashable, Split] = field(default_factory=dict)
     clusters: dict[Hashable, Clustered] = field(default_factory=dict)
+    distributions: dict[Hashable, Floats] = field(default_factory=dict)
     scores: dict[Hashable, Any] = field(default_factory=dict)
 
     def key_of(self, rows: Split) -> Hashable | None:
@@ -69,6 +72,17 @@ def clusters(rows: Split, settings: Hashable, fit: Callable[[], Clustered]) -> C
         kept.clusters.clear()
         kept.clusters[key] = fit()
     return kept.clusters[key]
+
+
+def distributions(rows: Split, estimate: Callable[[], Floats]) -> Floats:
+    """Returns the label distribution of each row, as ``estimate`` gives it. It may depend only on the ``rows``."""
+    kept = _kept.get()
+    if kept is None or (key := kept.key_of(rows)) is None:
+        return estimate()
+    if key not in kept.distributions:
+        kept.distributions.clear()
+        kept.distributions[key] = estimate()
+    return kept.distributions[key]
 
 
 def scores[Scores](rows: Split, settings: Hashable, compute: Callable[[], Scores]) -> Scores:

@@ -227,8 +227,33 @@ def held_out_auc(split: Split, model: Any) -> float | None:
     return auc(scores(model, split.test_features), split.test_labels == 1) if has_auc(split) else None
 
 
-def _accuracy_and_auc(split: Split, model: Any) -> tuple[float, float | None]:
-    return erm.accuracy(model, split.test_features, split.test_labels), held_out_auc(split, model)
+def held_out_loss(split: Split, model: Any) -> float:
+    """Returns half the Brier score: the mean of ||scores - label||^2 / 2, a loss from 0 to 1.
+
+    A model without scores puts all weight on the class that it predicts, so its loss is its share of errors.
+    """
+    rows = np.arange(len(split.test_labels))
+    errors = np.zeros((len(rows), len(split.label_space)))
+    if hasattr(model, "predict_proba"):
+        with erm.allowing_constant_features():
+            known = np.nan_to_num(model.predict_proba(split.test_features))
+        errors[:, slice(None) if known.shape == errors.shape else model.classes_] = known  # a class can lack reports
+    else:
+        errors[rows, erm.predictions(model, split.test_features)] = 1
+    errors[rows, split.test_labels] -= 1
+    return float(np.square(errors).sum(axis=1).mean() / 2)
+
+
+def _exact_scores(split: Split, model: Any) -> tuple[float, float | None, float]:
+    """Returns the accuracy, the AUC and the loss together, so that one fit without privacy gives all three."""
+    accuracy = erm.accuracy(model, split.test_features, split.test_labels)
+    return accuracy, held_out_auc(split, model), held_out_loss(split, model)
+
+
+def non_private_loss(prepared: PreparedRun) -> float:
+    """Returns the ``held_out_loss`` of training on true labels, which is not private."""
+    *_, loss = non_private_scores(prepared, _exact_scores)
+    return loss
 
 
 def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
@@ -238,7 +263,7 @@ def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
     if not held_out:
         return Accuracy(private=None, non_private=None, majority=None, held_out=0)
     private = None if model is None else held_out_accuracy(prepared, model)
-    non_private, auc_non_private = non_private_scores(prepared, _accuracy_and_auc)
+    non_private, auc_non_private, _ = non_private_scores(prepared, _exact_scores)
     auc_leads = leading_score_of(prepared) is Score.AUC
     return Accuracy(
         private=private,
@@ -252,7 +277,7 @@ def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
 
 def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
     """Returns the accuracy of training on true labels, which is not private, and that of the best constant."""
-    non_private, _ = non_private_scores(prepared, _accuracy_and_auc)
+    non_private, *_ = non_private_scores(prepared, _exact_scores)
     return non_private, constant_accuracy(prepared.split.test_labels)
 
 

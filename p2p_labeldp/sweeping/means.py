@@ -37,6 +37,8 @@ class PointMeans:
     accuracy_majority: Average
     auc_non_private: Average
     mean_flip_probability: Average
+    heterogeneity: Average
+    excess_risk: Average
     epsilon: float | None
     delta: float | None
     local_epsilon: float | None
@@ -75,6 +77,8 @@ def of_point(settings: dict[str, Any], rows: Sequence[dict[str, Any]]) -> PointM
         accuracy_majority=_of_shares(column("accuracy_majority")),
         auc_non_private=_of_shares(column("auc_non_private")),
         mean_flip_probability=_of_shares(column("mean_flip_probability")),
+        heterogeneity=_between(0.0, 2.0, column("heterogeneity")),
+        excess_risk=_between(-1.0, 1.0, column("excess_risk")),
         epsilon=weakest("epsilon"),
         delta=weakest("delta"),
         local_epsilon=weakest("local_epsilon"),
@@ -100,13 +104,17 @@ def plain(point: PointMeans) -> dict[str, Any]:
 
 
 def _of_shares(values: Iterable[float | None]) -> Average:
-    """Averages figures between 0 and 1. A run that lacks the figure has None."""
+    return _between(0.0, 1.0, values)
+
+
+def _between(least: float, most: float, values: Iterable[float | None]) -> Average:
+    """Averages figures that have this range. A run that lacks the figure has None."""
     runs = [value for value in values if value is not None]
     if len(runs) < 2:
         return Average(fmean(runs) if runs else None, runs=runs)
     mean = fmean(runs)
     half = _half_width(runs)
-    return Average(mean, max(0.0, mean - half), min(1.0, mean + half), runs)
+    return Average(mean, max(least, mean - half), min(most, mean + half), runs)
 
 
 def _of_costs(values: Iterable[float | None]) -> Average:

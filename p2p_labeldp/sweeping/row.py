@@ -29,6 +29,8 @@ def _mean_flip_probability(run: Run) -> float | None:
     return fmean(flips, weights=[cluster.size for cluster in flipping]) if flipping else None
 
 
+OF_TRUE_LABELS = ("heterogeneity", "excess_risk")
+"""The columns that a finished run cannot give, because it keeps no true labels. ``computing.trade_off`` fills them."""
 COLUMNS: dict[str, Callable[[Run], Any] | None] = {
     "seed": None,
     "peers": lambda run: run.result.peers,
@@ -52,11 +54,12 @@ COLUMNS: dict[str, Callable[[Run], Any] | None] = {
     "auc_non_private": lambda run: run.result.accuracy.auc_non_private,
     "private": None,
     "mean_flip_probability": _mean_flip_probability,
+    **dict.fromkeys(OF_TRUE_LABELS),
 }
 """The columns after the varied settings, each with the function that reads its cell from a finished run.
 
-``of_run`` fills those without a function, because a run that could not start has them too. A new column comes last,
-since programs may count columns.
+``of_run`` fills the others without a function, because a run that could not start has them too. A new column comes
+last, since programs may count columns.
 """
 METHOD = "learner_method"
 """A further column of a sweep over mechanisms, whose default fits differ. Other sweeps do without its words, because
@@ -71,7 +74,7 @@ def figures_of(run: Run) -> dict[str, Any]:
 
 def are_complete(figures: Mapping[str, Any]) -> bool:
     """Returns whether a saved run has all of today's figures. Otherwise it has to be run again."""
-    return all(name in figures for name, read in COLUMNS.items() if read is not None)
+    return all(name in figures for name, read in COLUMNS.items() if read is not None or name in OF_TRUE_LABELS)
 
 
 def of_run(settings: Mapping[str, Any], figures: Mapping[str, Any], *, seed: int, error: str | None) -> dict[str, Any]:

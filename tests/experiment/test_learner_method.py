@@ -23,6 +23,7 @@ X, Y = load_breast_cancer(return_X_y=True)
 X = X[:, :6]
 QUICK = ["--engine", "population", "--seed", "0", "--quiet"]
 RISK = "learner.method=risk"
+CORRECTED = "learner.method=corrected"
 MASKED_RISK = ["--set", "mechanism.kind=masked_counts", "--set", RISK]
 
 
@@ -45,7 +46,8 @@ def test_a_configuration_without_a_method_is_saved_as_before():
         ("resampling", None, "each report with the mean features of its cluster"),
         ("resampling", "plain", "each report as it is"),
         ("uniform_rr", "risk", "each report as it is"),
-        ("uniform_rr", "plain", "each report with the mechanism's corrected loss"),
+        ("uniform_rr", "plain", "each report as it is"),
+        ("uniform_rr", "corrected", "each report with the mechanism's corrected loss"),
         ("masked_counts", "risk", "the noisy sums"),
         ("masked_counts", "plain", "the noisy sums"),
         ("masked_feature_sums", "risk", "the noisy sums"),
@@ -61,7 +63,7 @@ def test_the_result_names_the_method_and_the_saved_model_agrees(mechanism, metho
     with run_directory.claimed("out") as directory:
         experiment.save_run(done, directory)
     saved = saved_model.load("out")
-    assert (saved.calibration is None) == (method == "plain")
+    assert (saved.calibration is None) == (method in ("plain", "corrected"))
     assert saved.scores(X) == pytest.approx(done.model.predict_proba(X))
     assert result.from_json(Path("out/result.json").read_text()).learner == learner
 
@@ -114,6 +116,41 @@ def test_compare_names_the_method_of_each_row_and_leaves_out_what_cannot_give_ri
     assert len(risks.left_out) == len(usual.rows) - len(risks.rows) == 3
 
 
+@pytest.mark.medium
+def test_plain_is_ordinary_logistic_regression_on_flipped_labels_and_the_paper_has_the_corrected_loss():
+    done = p2p_labeldp.simulate(X=X, y=Y, mechanism="uniform_rr", method="plain", seed=0)
+    ordinary = erm.fit(erm.CORRECTED, done.noisy.features, done.noisy.labels, label_space=done.label_space, seed=0)
+    assert done.predict_proba(X) == pytest.approx(ordinary.predict_proba(X))
+    assert p2p_labeldp.simulate(data="iris", mechanism="uniform_rr", seed=0).result.learner.method == "corrected"
+
+
+@pytest.mark.slow
+def test_compare_gives_the_corrected_loss_to_the_mechanism_that_has_one_and_names_each_fit(capsys):
+    assert main(["compare", "iris", "--trials", "2", "--seed", "0", "--set", CORRECTED]) == 0
+    text = " ".join(capsys.readouterr().out.split())
+    assert all(row in text for row in ("resampling plain 0.", "flipping alone corrected 0.", "DP-SGD - 0."))
+
+
+@pytest.mark.medium
+def test_curves_name_each_fit_in_the_table_the_figure_and_the_points():
+    curves = p2p_labeldp.compare(data="iris", epsilons=[1, 2], trials=2, seed=0, method="corrected")
+    assert "flipping alone, corrected" in repr(curves)
+    assert curves.frame().set_index("key")["method"]["uniform_rr"].tolist() == ["corrected"] * 2
+    notes = " ".join(" ".join(text.get_text() for text in curves.figure().axes[-1].texts).split())
+    assert "plain for resampling, corrected for flipping alone" in notes
+
+
+@pytest.mark.medium
+def test_a_sweep_varies_the_mechanism_by_the_name_of_its_option_and_names_each_fit():
+    done = p2p_labeldp.sweep("iris", vary={"mechanism": ["resampling", "uniform_rr"]}, trials=1)
+    for entries in (done.rows, done.means):
+        fits = [(entry["mechanism.kind"], entry["learner_method"]) for entry in entries]
+        assert fits == [("resampling", "plain"), ("uniform_rr", "corrected")]
+    assert "uniform_rr corrected" in " ".join(repr(done).split())
+    caption = " ".join(done.figure().subfigs[1].texts[0].get_text().split())
+    assert "plain for resampling, corrected for uniform_rr" in caption
+
+
 @pytest.mark.slow
 def test_measure_names_the_method():
     found = p2p_labeldp.measure(X=X, y=Y, sizes=[32], trials=100, steps=0, settings={"learner.method": "plain"})
@@ -137,6 +174,14 @@ def test_the_file_for_a_deployed_learner_keeps_the_method():
         (["deploy", "compose", "iris", *MASKED_RISK, "--out", "d"], "needs two classes"),
         (["run", "breast-cancer", *QUICK, "--mechanism", "cluster_rr", "--set", RISK], "cannot correct"),
         (["measure", "--mechanism", "two_stage_rr", "--set", RISK, "--out", "m"], "cannot correct"),
+        (["run", "iris", *QUICK, "--set", CORRECTED], "only the mechanism uniform_rr has a corrected loss"),
+        (["run", "iris", *QUICK, "--mechanism", "masked_counts", "--set", CORRECTED], "only the mechanism uniform_rr"),
+        (
+            ["run", "iris", *QUICK, "--mechanism", "uniform_rr", "--model", "naive_bayes", "--set", CORRECTED],
+            "naive_bayes has no",
+        ),
+        (["compare", "iris", "--model", "naive_bayes", "--set", CORRECTED], "naive_bayes has no"),
+        (["measure", "iris", "--set", CORRECTED, "--out", "m"], "only the mechanism uniform_rr"),
         (["federate", "updates.toml"], "no effect on private updates"),
         (["learner", "updates.toml", "--listen", "127.0.0.1:{port}"], "no effect on private updates"),
     ],

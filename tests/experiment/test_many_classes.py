@@ -55,7 +55,7 @@ def weakly_penalised(features, labels):
         ({"X": None, "y": None, "data": "wine", "method": "risk"}, "risk"),
         ({"model": "naive_bayes"}, "plain"),
         ({"method": "plain"}, "plain"),
-        ({"mechanism": "uniform_rr"}, "plain"),
+        ({"mechanism": "uniform_rr"}, "corrected"),
         ({"mechanism": "masked_counts"}, "plain"),
         ({"X": None, "y": None, "data": "wine"}, "plain"),
         ({"X": None, "y": None, "data": "wine", "method": "means"}, "means"),
@@ -145,7 +145,7 @@ def test_an_uneven_table_keeps_its_balanced_accuracy(name):
 def test_compare_gives_each_mechanism_the_better_method():
     found = {
         method: {row.key: row for row in p2p_labeldp.compare(X=X, y=Y, trials=2, seed=0, method=method).rows}
-        for method in (None, "plain", "means", "risk")
+        for method in (None, "corrected", "means", "risk")
     }
     usual = found[None]
     assert (usual["resampling"].method, usual["none"].method, found["means"]["none"].method) == (
@@ -154,7 +154,7 @@ def test_compare_gives_each_mechanism_the_better_method():
         "plain",
     )
     for key in ("uniform_rr", "cluster_rr", "two_stage_rr", "masked_counts"):
-        tried = [found[method][key] for method in ("plain", "means", "risk") if key in found[method]]
+        tried = [found[method][key] for method in ("corrected", "means", "risk") if key in found[method]]
         assert len(tried) == (3 if key == "uniform_rr" else 2)
         assert usual[key] == max(tried, key=lambda row: row.accuracy)
     assert sum(row.method == "means" for row in usual.values()) > 1

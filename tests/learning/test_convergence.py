@@ -59,7 +59,7 @@ def warned(function, **arguments):
         ("plain", {"method": "plain"}),
         ("svm", {"model": "linear_svm"}),
         ("means", {}),
-        ("corrected", {"method": "plain", "mechanism": "uniform_rr"}),
+        ("corrected", {"method": "corrected", "mechanism": "uniform_rr"}),
         ("label sums", {"mechanism": "masked_counts"}),
         ("feature sums", {"method": "plain", "mechanism": "masked_feature_sums"}),
     ],

@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 import excess_risk as script
-import heterogeneity
 from excess_risk import CELLS, CLUSTER, EVERY_MARGIN, PEERS, TRUE, UNIFORM, Row, Setting, World
 from lib.frame import RESULTS, read_rows
+from p2p_labeldp.sweeping.computing import heterogeneity
 
 TABLE = RESULTS / "excess_risk.csv"
 RUNS = 12
@@ -75,7 +75,7 @@ def test_phi_equals_the_diagnostic_for_the_true_distributions():
     world = World(margins=EVERY_MARGIN, minority=0.05)
     p = (1 + world.cell_margins.ravel()) / 2
     clusters = np.repeat(np.arange(len(EVERY_MARGIN)), CELLS)
-    phi = heterogeneity.heterogeneity(np.c_[1 - p, p], clusters, weights=np.tile(world.masses, len(EVERY_MARGIN)))
+    phi = heterogeneity.of_clusters(np.c_[1 - p, p], clusters, weights=np.tile(world.masses, len(EVERY_MARGIN)))
     assert phi == pytest.approx(world.phi)
     assert phi > 0.02
 

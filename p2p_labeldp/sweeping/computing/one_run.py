@@ -14,7 +14,7 @@ from p2p_labeldp.experiment import PreparedRun, Run, shared_work
 from p2p_labeldp.experiment.listener import JobListener
 from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.sweeping import row
-from p2p_labeldp.sweeping.computing import advice, varied_tables
+from p2p_labeldp.sweeping.computing import advice, trade_off, varied_tables
 from p2p_labeldp.sweeping.computing.advice import Advice
 from p2p_labeldp.sweeping.computing.order import Task
 from p2p_labeldp.sweeping.computing.plan import SweepPlan
@@ -60,7 +60,8 @@ def run_one(plan: SweepPlan, task: Task) -> RunOutcome:
     defaults = _defaults(listener.prepared, done, {*resolved.given, *plan.grid.varied})
     due = advice.of_run(done.result, done.config.mechanism.tolerated_loss)
     worded = [table + resolved.entry.reader(warning) for warning in listener.warnings]
-    return RunOutcome(digest, seed, row.figures_of(done), defaults, worded, advice=due)
+    figures = row.figures_of(done) | trade_off.figures_of(listener.prepared, done.model)
+    return RunOutcome(digest, seed, figures, defaults, worded, advice=due)
 
 
 class _SweptRunListener(JobListener):

@@ -11,7 +11,7 @@ from p2p_labeldp.reports import plots
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.sweeping.computing.setting_names import text_of
 from p2p_labeldp.sweeping.means import Average, PointMeans
-from p2p_labeldp.sweeping.output import captions, quantities, score_panel, scores
+from p2p_labeldp.sweeping.output import captions, quantities, score_panel, scores, trade_off_panel
 from p2p_labeldp.sweeping.output.quantities import GUARANTEES, Quantity, values_of
 from p2p_labeldp.sweeping.output.score_panel import SweepLine
 from p2p_labeldp.sweeping.output.setting_labels import axis_of, figure_name_of, value_of
@@ -48,8 +48,9 @@ def figure(sweep: SweepRecord) -> Any:
     lines = _lines(sweep)
     further = [quantity for quantity in _AFTER_SCORES if _has_panel(sweep, quantity)]
     panels: list[_Panel] = [*scores.shown(sweep), *further] or [quantities.reported_share]
-    columns = 2 if len(panels) == 4 else min(len(panels), 3)
-    rows = math.ceil(len(panels) / columns)
+    count = len(panels) + trade_off_panel.is_shown(sweep)
+    columns = 2 if count == 4 else min(count, 3)
+    rows = math.ceil(count / columns)
     width = 4 + 2 * columns
     entries = {line.label: line.style for line in lines} | dict(_special_markers(sweep))
     legend_columns = max(1, 13 * width // (max([15, *map(len, entries)]) + 8))  # an inch holds about 13 letters
@@ -61,6 +62,8 @@ def figure(sweep: SweepRecord) -> Any:
         main, foot = made.subfigures(2, height_ratios=(height - below, below))
         for number, panel in enumerate(panels, start=1):
             _draw_panel(main.add_subplot(rows, columns, number), sweep, panel, lines)
+        if trade_off_panel.is_shown(sweep):
+            trade_off_panel.draw(main.add_subplot(rows, columns, count), sweep, lines, _INCOMPLETE)
         main.align_ylabels()
         main.suptitle(_title(sweep))
         handles = [main.axes[0].plot([], [], **style)[0] for style in entries.values()]
@@ -266,6 +269,8 @@ def _caption(sweep: SweepRecord) -> Iterator[str]:
     if sweep.trials > 1:
         yield "Bars are approximate 95 % intervals, and dots single runs."
     yield from captions.fits(sweep)
+    if trade_off_panel.is_shown(sweep):
+        yield trade_off_panel.CAPTION
     for sentence in captions.guarantee(sweep):
         yield sentence.replace("epsilon", "ε").replace("delta", "δ")
     if _count_of_lines(sweep) > _MOST_LINES:

@@ -24,6 +24,8 @@ _FURTHER_COLUMNS: dict[Quantity, tuple[str, Callable[[float], str]]] = {
     quantities.messages: ("messages", "{:,.0f}".format),
     quantities.epsilon: ("epsilon", rounded_up),
     quantities.delta: ("delta", rounded_up),
+    quantities.heterogeneity: ("heterogeneity", "{:.3f}".format),
+    quantities.excess_risk: ("excess risk", "{:z.4f}".format),
 }
 """The columns after the scores, each with its heading and its format. The last are left out first if room is short."""
 

@@ -26,6 +26,14 @@ def messages(point: PointMeans) -> Average:
     return point.messages_per_peer
 
 
+def heterogeneity(point: PointMeans) -> Average:
+    return point.heterogeneity
+
+
+def excess_risk(point: PointMeans) -> Average:
+    return point.excess_risk
+
+
 def epsilon(point: PointMeans) -> Average:
     return Average(point.epsilon)
 
@@ -50,8 +58,11 @@ def values_of(points: Sequence[PointMeans], quantity: Quantity) -> list[float]:
 def is_shown(sweep: SweepRecord, quantity: Quantity) -> bool:
     """Returns whether any point has this quantity. An epsilon that only repeats its varied target does not count.
 
-    The flips are the price of the tolerated loss, so they are shown only where that is varied.
+    The flips are the price of the tolerated loss, so they are shown only where that is varied. Likewise, the
+    heterogeneity and the excess risk are the price of large clusters, and are shown where the clusters are varied.
     """
+    if quantity in (heterogeneity, excess_risk) and not any(key.startswith("clusters.") for key in sweep.varied):
+        return False
     if quantity is flips and "mechanism.tolerated_loss" not in sweep.varied:
         return False
     points = [point for point in points_of(sweep) if quantity(point).mean is not None]
