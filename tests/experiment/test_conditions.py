@@ -18,7 +18,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Ended, Joined, Outcome
+from p2p_labeldp.events import Accepted, Ended, Joined, Outcome, Traffic
 from p2p_labeldp.reports import losses, privacy_answer, result_warnings
 from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.terminal import layout, result_table
@@ -138,7 +138,7 @@ def test_requests_and_replies_are_lost_and_delayed_as_configured(round_of, monke
         draw = getattr(Links, name)
         monkeypatch.setattr(Links, name, lambda *given, d=draw, s=seen: s.append(d(*given)) or s[-1])
     played = virtual.play(replace(round_of(seed=2, sizes=(50,)), conditions=Conditions(message_loss=0.2, delay=0.3)))
-    assert len(lost) == played.messages > 1000
+    assert len(lost) == sum(event.messages for event in played.events if isinstance(event, Traffic)) > 1000
     assert statistics.fmean(lost) == pytest.approx(0.2, abs=0.07)
     assert statistics.fmean(latencies) == pytest.approx(0.31, abs=0.05)
 

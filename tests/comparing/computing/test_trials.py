@@ -62,7 +62,7 @@ def test_flipping_alone_gets_a_stronger_fit_than_its_row():
     assert [row["key"] for row in record["rows"]] == list(rows)
     for verbose in (False, True):
         text = layout.as_text(printed_answer.sections(found, title="", verbose=verbose), width=200)
-        assert re.search(rf"flipping alone, best fit +{flipped:.3f} ", text)
+        assert re.search(rf"flipping alone,? +best fit +{flipped:.3f} ", text)
 
 
 @pytest.mark.slow
@@ -86,7 +86,7 @@ def test_python_says_against_whom_the_best_mechanism_protects(found):
 def test_a_notebook_shows_the_main_columns_as_text(found):
     named = dataclasses.replace(found.rows[1], key="own", name="<b>mine")
     page = dataclasses.replace(found, rows=(*found.rows, named))._repr_html_()
-    assert page.count("</th>") == 4
+    assert page.count("</th>") == 5
     assert "they are not private" in page
     assert "&lt;b&gt;mine (claimed)</td>" in page
 

@@ -14,7 +14,7 @@ from support.features import needs
 
 from p2p_labeldp import ConfigurationError, load_model, sweep
 from p2p_labeldp.cli import main
-from p2p_labeldp.sweeping.row import COLUMNS
+from p2p_labeldp.sweeping.row import COLUMNS, METHOD
 
 pytestmark = pytest.mark.usefixtures("coarse_accountant", "without_figure_files")
 
@@ -48,7 +48,7 @@ def test_the_manual_has_every_column():
     section = MANUAL.read_text(encoding="utf-8").partition("## The files of a sweep")[2]
     table = section.partition("| columns | content |")[2].partition("\n\n")[0]
     documented = [name for line in table.splitlines()[1:] for name in re.findall(r"`(\w+)`", line.split("|")[1])]
-    assert sorted(documented) == sorted(COLUMNS)
+    assert sorted(documented) == sorted([*COLUMNS, METHOD])
 
 
 def test_the_released_columns_keep_their_positions():
