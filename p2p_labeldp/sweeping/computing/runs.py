@@ -87,6 +87,8 @@ def _collected(plan: SweepPlan, runs: Sequence[tuple[Point, RunOutcome]]) -> Swe
         rows.append(row.of_run(settings, outcome.figures, seed=outcome.seed, error=outcome.error))
     data = "Several data sets" if grid.varied.keys() & {"data.name", "data.csv"} else data_name(grid.first.config)
     defaults = dict(_changing_defaults([outcome for outcome in finished if outcome.seed == finished[0].seed]))
+    if "mechanism.kind" in grid.varied:  # each point then names its method
+        defaults.pop("learner.method", None)
     clocks = grid.varied.get("network.clock", [grid.first.config.network.clock])
     clock = " or ".join(map(str, clocks)) if engines.named(plan.engine).has_processes else "simulated"
     method = None if "learner.method" in grid.varied else grid.first.config.learner.method

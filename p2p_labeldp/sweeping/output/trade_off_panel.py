@@ -17,7 +17,7 @@ from p2p_labeldp.sweeping.output.setting_labels import value_of
 from p2p_labeldp.sweeping.record import SweepRecord
 
 CAPTION = "φ is estimated, and the excess risk is half the Brier score, minus that without privacy."
-_LEAST_GAP = 0.1  # between two named points, as a share of the panel
+_LETTER_WIDTH, _LINE_HEIGHT = 0.03, 0.06  # as shares of the panel
 
 
 def is_shown(sweep: SweepRecord) -> bool:
@@ -40,9 +40,16 @@ def draw(axes: Any, sweep: SweepRecord, lines: Sequence[SweepLine], incomplete: 
         axes.plot(*_means([point for point in points if point not in complete]).T, **line.style | incomplete)
         _draw_intervals(axes, complete, line.style["color"])
         drawn += points
-    axes.margins(0.12)
+    phis = [phi for point in drawn for phi in point.heterogeneity.runs]
+    risks = [0.0, *(risk for point in drawn for risk in point.excess_risk.runs)]
+    axes.set(xlim=_around(phis), ylim=_around(risks))  # the interval of a few runs can be vast, and leaves the panel
     axes.locator_params(axis="x", nbins=5)
     _name_points(axes, _means(drawn), [value_of(key, point.settings[key], values) for point in drawn])
+
+
+def _around(values: Sequence[float]) -> tuple[float, float]:
+    margin = 0.12 * (max(values) - min(values)) or 0.01
+    return min(values) - margin, max(values) + margin
 
 
 def _means(points: Sequence[PointMeans]) -> Any:
@@ -60,7 +67,8 @@ def _draw_intervals(axes: Any, points: Sequence[PointMeans], colour: str) -> Non
 
 def _name_points(axes: Any, places: Any, names: Sequence[str]) -> None:
     """Writes each name beside its point, unless it would touch an earlier one."""
-    gap = _LEAST_GAP * np.ptp([axes.get_xlim(), axes.get_ylim()], axis=1)
+    size = (_LETTER_WIDTH * (1 + max(map(len, names))), _LINE_HEIGHT)
+    gap = np.ptp([axes.get_xlim(), axes.get_ylim()], axis=1) * size
     taken: list[Any] = []
     for place, name in zip(places, names, strict=True):
         if not any((abs(place - other) < gap).all() for other in taken):
