@@ -7,6 +7,7 @@ from statistics import fmean
 from typing import Any
 
 from p2p_labeldp.series.confidence_interval import half_width
+from p2p_labeldp.sweeping.row import METHOD
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +37,8 @@ class PointMeans:
     accuracy_majority: Average
     auc_non_private: Average
     mean_flip_probability: Average
+    heterogeneity: Average
+    excess_risk: Average
     epsilon: float | None
     delta: float | None
     local_epsilon: float | None
@@ -48,6 +51,8 @@ class PointMeans:
     """Number of runs that resampled within a single cluster. Flipping alone, which has no delta, does not count."""
     exposes_labels: bool
     """Whether some party could see true labels in any run."""
+    learner_method: str | None
+    """How the models were trained; None unless the mechanism is varied, and a run gave a model."""
 
 
 def of_point(settings: dict[str, Any], rows: Sequence[dict[str, Any]]) -> PointMeans:
@@ -72,6 +77,8 @@ def of_point(settings: dict[str, Any], rows: Sequence[dict[str, Any]]) -> PointM
         accuracy_majority=_of_shares(column("accuracy_majority")),
         auc_non_private=_of_shares(column("auc_non_private")),
         mean_flip_probability=_of_shares(column("mean_flip_probability")),
+        heterogeneity=_between(0.0, 2.0, column("heterogeneity")),
+        excess_risk=_between(-1.0, 1.0, column("excess_risk")),
         epsilon=weakest("epsilon"),
         delta=weakest("delta"),
         local_epsilon=weakest("local_epsilon"),
@@ -80,6 +87,7 @@ def of_point(settings: dict[str, Any], rows: Sequence[dict[str, Any]]) -> PointM
         errors=[row["error"] for row in rows if row["error"] is not None],
         single_cluster_runs=sum(row["clusters"] == 1 and bool(row["delta"]) for row in finished),
         exposes_labels=math.inf in column("local_epsilon"),
+        learner_method=next((row[METHOD] for row in finished if row.get(METHOD)), None),
     )
 
 
@@ -91,17 +99,22 @@ def plain(point: PointMeans) -> dict[str, Any]:
             entry[name] = average.mean
             entry |= {f"{name}_low": average.low, f"{name}_high": average.high, f"{name}_runs": list(average.runs)}
     entry |= {"epsilon": point.epsilon, "delta": point.delta, "local_epsilon": point.local_epsilon}
-    return entry | {"epsilon_proved": point.epsilon_proved}
+    entry["epsilon_proved"] = point.epsilon_proved
+    return entry | ({METHOD: point.learner_method} if "mechanism.kind" in point.settings else {})
 
 
 def _of_shares(values: Iterable[float | None]) -> Average:
-    """Averages figures between 0 and 1. A run that lacks the figure has None."""
+    return _between(0.0, 1.0, values)
+
+
+def _between(least: float, most: float, values: Iterable[float | None]) -> Average:
+    """Averages figures that have this range. A run that lacks the figure has None."""
     runs = [value for value in values if value is not None]
     if len(runs) < 2:
         return Average(fmean(runs) if runs else None, runs=runs)
     mean = fmean(runs)
     half = _half_width(runs)
-    return Average(mean, max(0.0, mean - half), min(1.0, mean + half), runs)
+    return Average(mean, max(least, mean - half), min(most, mean + half), runs)
 
 
 def _of_costs(values: Iterable[float | None]) -> Average:

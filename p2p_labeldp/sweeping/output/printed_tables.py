@@ -24,6 +24,8 @@ _FURTHER_COLUMNS: dict[Quantity, tuple[str, Callable[[float], str]]] = {
     quantities.messages: ("messages", "{:,.0f}".format),
     quantities.epsilon: ("epsilon", rounded_up),
     quantities.delta: ("delta", rounded_up),
+    quantities.heterogeneity: ("heterogeneity", "{:.3f}".format),
+    quantities.excess_risk: ("excess risk", "{:z.4f}".format),
 }
 """The columns after the scores, each with its heading and its format. The last are left out first if room is short."""
 
@@ -37,6 +39,9 @@ def table(sweep: SweepRecord, points: Sequence[PointMeans], *, verbose: bool) ->
     settings = [
         [name_of(key), *(value_of(key, point.settings[key], varied[key]) for point in points)] for key in varied
     ]
+    if any(point.learner_method not in (None, point.settings.get("learner.method")) for point in points):
+        settings.append(["fit", *(point.learner_method or "-" for point in points)])
+    sides = "<" * len(settings)
     if any(point.epsilon_proved is False for point in points):
         settings.append(["", *("*" * (point.epsilon_proved is False) for point in points)])
     of_scores = [_score_column(sweep, points, score) for score in scores.shown(sweep)]
@@ -47,7 +52,7 @@ def table(sweep: SweepRecord, points: Sequence[PointMeans], *, verbose: bool) ->
         constant = [column for column in kept if len(set(column[1:])) == 1]
         kept.remove((constant or kept)[-1])
     headings, *rows = zip(*needed, *kept, strict=True)
-    return layout.TextTable(rows, headings, sides="<" * len(sweep.varied)), kept == further
+    return layout.TextTable(rows, headings, sides=sides), kept == further
 
 
 def _width(columns: Sequence[_Column]) -> int:
