@@ -93,12 +93,23 @@ def data_digest(sources: Sequence[ModuleSource]) -> str:
 
 def run(sources: Sequence[ModuleSource]) -> ModuleType:
     """Runs the first of the ``sources``, and returns its module."""
-    package = "_own_mechanism_" + hashlib.sha256(repr(sources).encode()).hexdigest()[:12]
+    package = make_importable(sources)
     for name in [name for name in sys.modules if name.partition(".")[0] == package]:
         del sys.modules[name]
+    return importlib.import_module(f"{package}.{sources[0].name}")
+
+
+def make_importable(sources: Sequence[ModuleSource]) -> str:
+    """Returns the name of the private package of these ``sources``, which is the same in every process."""
+    package = "_own_mechanism_" + hashlib.sha256(repr(tuple(sources)).encode()).hexdigest()[:12]
     if not any(getattr(finder, "package", None) == package for finder in sys.meta_path):
         sys.meta_path.insert(0, _Importer(package, sources))
-    return importlib.import_module(f"{package}.{sources[0].name}")
+    return package
+
+
+def in_use() -> list[tuple[ModuleSource, ...]]:
+    """Returns the sources of each private package. Another process needs them to unpickle a class from there."""
+    return [finder.sources for finder in sys.meta_path if isinstance(finder, _Importer)]
 
 
 class _Importer:
@@ -106,6 +117,7 @@ class _Importer:
 
     def __init__(self, package: str, sources: Sequence[ModuleSource]) -> None:
         self.package = package
+        self.sources = tuple(sources)
         self._sources = {f"{package}.{source.name}": source for source in sources}
         self._sources[package] = ModuleSource("", "", b"", ())
 

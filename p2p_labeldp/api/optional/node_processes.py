@@ -29,6 +29,7 @@ from p2p_labeldp.events import Ended, Event, Listening, Opened, Outcome
 from p2p_labeldp.optional.nodes.node import NodeGroup, NodeMachine
 from p2p_labeldp.optional.nodes.node_host import NodeHost
 from p2p_labeldp.optional.nodes.virtual_nodes import NodeRun
+from p2p_labeldp.own_code import own_files
 from p2p_labeldp.randomness import Stream, node_generator
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes import (
@@ -55,7 +56,10 @@ _IN_A_NODE = "P2P_LABELDP_NODE"  # variable of the environment, which is set in 
 
 
 class _Shared(msgspec.Struct):
-    """What all nodes get. ``imports`` tells ``multiprocessing`` how to find the user's code."""
+    """What all nodes get. ``imports`` tells ``multiprocessing`` how to find the user's code.
+
+    The files of a mechanism that was given by its name cannot be imported that way, so ``mechanisms`` has their texts.
+    """
 
     imports: dict[str, Any]
     node: bytes
@@ -65,6 +69,7 @@ class _Shared(msgspec.Struct):
     directory: str
     neighbours: list[list[int]] | None
     settings: dict[str, node_imports.ProgramSetting]
+    mechanisms: list[tuple[own_files.ModuleSource, ...]]
 
 
 class _Own(msgspec.Struct):
@@ -100,7 +105,9 @@ def play(run: NodeRun) -> dict[int, Any]:
 
         block = loopback_addresses.claim(len(own) + 1)
         addresses = [Address(SigningKey(member.secret).peer_id, *block.address(member.index + 1)) for member in own]
-        shared = _Shared(imports, pickled, addresses, run.seconds, run.seed, directory, run.neighbours, settings)
+        shared = _Shared(
+            imports, pickled, addresses, run.seconds, run.seed, directory, run.neighbours, settings, own_files.in_use()
+        )
         network = BadNetwork(
             faults=list(faults_of(run.conditions)),
             seed=run.seed,
@@ -178,6 +185,8 @@ class _Zygote:
         sys.stdout = sys.stderr  # the supervisor discards the standard output, and with it what a node prints
         try:
             multiprocessing.spawn.prepare(self._run.imports)
+            for sources in self._run.mechanisms:
+                own_files.make_importable(sources)
             self._node = _unpickle_value(self._run.node, "node")
             node_imports.apply(self._node, self._run.settings)
             self._generators = node_imports.generators()
