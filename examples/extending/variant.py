@@ -14,7 +14,7 @@ Integers = NDArray[np.int64]
 
 class Variant:
     classes = 2
-    flip_probability = 0.1  # it claims to be resampling with this flip probability
+    flip_probability = 0.1  # it claims to be resampling; for a variant, rename this or add an `epsilon`
 
     def sample(self, labels: Integers, rng: np.random.Generator) -> Integers:
         """Returns the reports. Like the labels, they have a row for each round and a column for each member."""

@@ -2,10 +2,9 @@
 
 import functools
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from dataclasses import asdict, dataclass, replace
 from typing import Any
-
-import numpy as np
 
 from p2p_labeldp import config, randomness
 from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds, own_errors, warn_of_unused
@@ -15,7 +14,6 @@ from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import caveats, contract, pools, ranges
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.epsilon_estimates.umbrella import STEPS, check_steps
-from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolver import resolve
@@ -27,8 +25,8 @@ from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
-from p2p_labeldp.measuring.computing import peer_plan
-from p2p_labeldp.measuring.computing.cluster_audit import RELEASES, ClusterAudit, silent, with_caveat
+from p2p_labeldp.measuring.computing import peer_plan, variant_audit
+from p2p_labeldp.measuring.computing.cluster_audit import RELEASES, ClusterAudit, silent
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
 from p2p_labeldp.own_code import own_mechanism
@@ -66,7 +64,7 @@ class AuditResult(Tabular):
         epsilon_measured_high: Upper end of that interval. It bounds only the attack that was measured.
         method: How epsilon was estimated: ``umbrella_sampling``, or ``flip_rate`` for real peers.
         steps: Length of umbrella sampling.
-        attack: What was measured, in words.
+        attack: What was measured, in words. Without an estimate, it is the attack behind ``epsilon_lower``.
         no_interval: The reason, if there is no estimate.
         claim: For a user's mechanism, words that say that ``epsilon`` is not proved.
         engine: Engine of the rounds. ``population`` computes them with arrays, and runs no peer.
@@ -179,10 +177,11 @@ def audit(
         cluster_size: Number of members s, 1 to 20,000.
         trials: Number of plain rounds, 2 to 10^8. With real peers the default is enough for an interval, and is
             followed by 48 clusters of four, in which rare cases are frequent. A given number runs without these. A
-            mechanism with ``release`` runs as often on each data set, by default 20,000 times.
+            mechanism with ``release`` has 20,000 by default. The search for an attack on any other mechanism than
+            built-in resampling runs up to six times as many rounds first.
         flip: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
         flip_probability: Another name of ``flip``.
-        delta: Delta of the lower bound. Default: 1/s^2.
+        delta: Delta of the lower bound. Default: that of the epsilon which ``mechanism`` states, or else 1/s^2.
         confidence: Confidence of the lower bound, and of the interval.
         seed: Seed of all random choices.
         random_state: Another name of ``seed``.
@@ -191,7 +190,8 @@ def audit(
         peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256, and 32 for many
             trials on ``virtual``.
         mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
-            It needs ``release``, or ``classes`` and ``sample(labels, rng)``.
+            It needs ``release``, or ``classes`` and ``sample(labels, rng)``. The attack on it is learned from its own
+            rounds, and also tries its method ``statistic(reports)`` if it has one.
         on_rounds: Progress callback of the population engine. Gets the number of rounds since its last call.
         on_round: Called before each round of the other engines, with its number and the number of rounds.
         epsilon: Target epsilon of a mechanism with ``release``. Default: 1.
@@ -207,8 +207,8 @@ def audit(
             is ``malicious``, as in a real round. It is ``curious`` above 256 members on ``virtual`` and above 128 on
             ``processes``, to save time, and for a pool of at most half of the members.
         pool: Number of members that stay and form the pool. Default: all.
-        num_classes: Number of classes, 2 to 256. More than two need built-in resampling on the engine ``population``,
-            without ``pool``, and get a lower bound but no estimate.
+        num_classes: Number of classes, 2 to 256. More than two need the engine ``population`` and no ``pool``,
+            and get a lower bound but no estimate. A class with ``sample`` has its own ``classes``.
 
     Raises:
         ConfigurationError: A value is out of range, the mechanism cannot be used, or no real peer reported.
@@ -235,10 +235,10 @@ def audit(
     if pool is not None:
         _check_pool(pool, cluster_size, resampling_itself=resampling_itself)
     has_many_classes = check_classes(num_classes) > 2
-    if has_many_classes and (has_peers or not resampling_itself or pool not in (None, cluster_size)):
+    if has_many_classes and (has_peers or kind == masked_counts.KIND or pool not in (None, cluster_size)):
         raise ConfigurationError(
-            f"{num_classes} given, but more than two classes are audited only for built-in resampling on the population"
-            " engine, without a pool; leave it out",
+            f"{num_classes} given, but more than two classes are audited only on the population engine, without a pool"
+            " or masked counts; leave it out",
             field="num_classes",
         )
     cluster = ClusterAudit(
@@ -265,10 +265,11 @@ def audit(
     if kind is not None and kind != resampling.KIND:
         if has_peers or flip_probability is not None or peers is not None:
             raise ConfigurationError(f"{mechanism} takes no engine, peers or flip probability", field="mechanism")
-        classes = None if code is None else getattr(code.found, "num_classes", None)
+        classes = None if code is None or has_many_classes else getattr(code.found, "num_classes", None)
         settings = config.Mechanism(target_epsilon=1.0 if epsilon is None else float(epsilon))
-        created = mechanism_guarantees.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
-        return _result(cluster.of_stated(created, honest=honest) | {"claim": kind.claim})
+        created = mechanism_guarantees.of_labels(kind, settings, classes if isinstance(classes, int) else num_classes)
+        with nullcontext() if code is None else own_mechanism.blaming(code):
+            return _result(cluster.of_stated(created, honest=honest) | {"claim": kind.claim})
     if epsilon is not None:
         instead = Wording("give --flip", python="give flip=") + " instead, which `plan` finds for an epsilon"
         raise ConfigurationError(
@@ -278,7 +279,7 @@ def audit(
         if has_peers:
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
         with own_mechanism.blaming(code):
-            return _result(_of_samples(code, cluster, flip_probability))
+            return _result(_of_samples(code, cluster, flip_probability, num_classes))
     flip = _FLIP if flip_probability is None else check_flip_probability(flip_probability, num_classes)
     table.check_peers(engine, peers)
     if num_classes > 2:
@@ -314,33 +315,27 @@ def _check_pool(pool: int, size: int, *, resampling_itself: bool) -> None:
         )
 
 
-def _of_samples(code: own_mechanism.Code, cluster: ClusterAudit, flip: float | None) -> dict[str, Any]:
-    """Checks the contract of a user's mechanism with ``sample``, then audits it: as resampling if it flips."""
+def _of_samples(
+    code: own_mechanism.Code, cluster: ClusterAudit, flip: float | None, num_classes: int
+) -> dict[str, Any]:
+    """Checks the contract of a user's mechanism with ``sample``, and then attacks it."""
     own = own_mechanism.load(code, flip_probability=flip)
     claimed: Any = getattr(own, "flip_probability", None)
     if flip is not None and claimed != flip:
         raise ConfigurationError(
             f"{flip} given, but the flip probability of {code} is {claimed}", field="flip_probability"
         )
-    size = cluster.size
-    trials = cluster.trials
-    seed = cluster.seed
-    confidence = cluster.confidence
-    rows = max(2, min(2_000, audits.SHOWN_LABELS // size))
-    checked = contract.check(own, cluster_size=size, seed=seed, trials=min(trials, 100_000), rows=rows)
-    record: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}
+    if num_classes not in (2, own.classes):
+        raise ConfigurationError(
+            f"{num_classes} given, but {code} has {own.classes}; leave it out", field="num_classes"
+        )
+    rows = max(2, min(2_000, audits.SHOWN_LABELS // cluster.size))
+    checked = contract.check(own, cluster_size=cluster.size, seed=cluster.seed, rows=rows)
     if "outputs" in checked.broken:  # nothing can be counted
-        record |= {"epsilon_lower": 0.0, "confidence": confidence, "delta": cluster.delta or 0.0}
-    elif own_mechanism.flips(own):
-        record |= cluster.of_resampling(own, claimed)[1]
+        record: dict[str, Any] = {"epsilon_lower": 0.0, "confidence": cluster.confidence, "delta": cluster.delta or 0.0}
+        record |= {"conformance": {}, "threshold": SIGNIFICANCE, "failed": []}
     else:
-        delta = getattr(own, "delta", 0.0) if cluster.delta is None else cluster.delta
-        rng = np.random.default_rng([seed, 6])
-        bound = measured_epsilon(own, cluster_size=size, trials=trials, rng=rng, delta=delta, confidence=confidence)
-        record |= {**asdict(bound), "epsilon": getattr(own, "epsilon", None)}
-        # The verdict rests on the contract's bound, which has a far higher confidence than the printed one.
-        about_power = None if checked.bound is None else caveats.of_bound(checked.bound, record["epsilon"])
-        record = with_caveat(record, about_power)
+        record = variant_audit.audited(cluster, own)
     if checked.broken:
         record |= {"verdict": "fail", "caveat": None, "failed": sorted({*record["failed"], *checked.broken})}
     return record | {"contract": checked.clauses, "claim": kinds.CLAIMED.format(code.name)}

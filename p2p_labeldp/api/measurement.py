@@ -102,8 +102,9 @@ def measure(
         flip: Flip probability for all sizes. Cannot be combined with ``epsilon``.
         flip_probability: Another name of ``flip``.
         epsilon: Target that the flip probability of each size is planned for. Default: 1.
-        trials: Number of plain rounds for each lower bound. Default: 1,000,000, falling to 20,000 for large clusters
-            unless the code is your own; for ``cluster-sizes``, 20,000; with real peers, enough for an interval.
+        trials: Number of plain rounds for each lower bound. Default: 1,000,000, falling to 20,000 for large clusters;
+            20,000 for resampling on ``cluster-sizes``, and for a mechanism with ``release``; with real peers, enough
+            for an interval.
         confidence: Confidence of each interval and lower bound.
         seed: Seed of all random choices. Default: 0.
         random_state: Another name of ``seed``.
@@ -151,7 +152,7 @@ def measure(
         raise ConfigurationError("given, but saved rows cannot tell objects apart; give FILE.py:NAME", field="out")
     engine_table.check_peers(engine, peers)
     has_peers = engine_table.named(engine).has_peers
-    if trials is None and not has_peers:  # real peers have a default of their own
+    if trials is None and not has_peers and mechanism is None:  # these two have defaults of their own
         trials = defaults.trials
 
     with listener.reading_table():
@@ -177,7 +178,7 @@ def measure(
     if dask is not None and jobs != 1:
         warn_of_unused("with dask, whose workers do the work; leave it out", jobs=jobs)
 
-    rows = _measure_and_save(question, sizes, listener, out=out, jobs=jobs, dask=dask)
+    rows = _measure_and_save(question, sizes, listener, out=out, jobs=jobs, dask=dask, command=request.command_line)
     if text := notes.unconverged(rows):
         listener.fits_did_not_converge(text)
     by_size = {row.cluster_size: row for row in rows}
@@ -193,6 +194,7 @@ def _measure_and_save(
     out: str | Path | None,
     jobs: int,
     dask: str | None,
+    command: str,
 ) -> list[Row]:
     """Returns a row for each size, smallest first. After Ctrl-C, the files in ``out`` have the finished sizes."""
     with (
@@ -201,7 +203,8 @@ def _measure_and_save(
     ):
 
         def write(rows: Sequence[Row]) -> None:
-            listener.files_are_written(rows, has_figure=result_files.write(rows, Path(directory), question))
+            has_figure = result_files.write(rows, Path(directory), question, command=command)
+            listener.files_are_written(rows, has_figure=has_figure)
 
         try:
             with listener.measuring(question, sizes, saved):

@@ -19,7 +19,8 @@ seeded_choices     compares the choices of real peers with the random words that
 hypothesis_tests   the individual distribution tests
 shared_randomness  tests for random choices that peers, clusters, rounds or purposes share
 p_values           p-values that hold for any number of observations
-mechanism          interface of users' mechanisms, and a lower bound for any mechanism
+mechanism          interface of users' mechanisms, and adapters that run them
+learned_attack     a lower bound for any mechanism, by an attack that is learned from its rounds
 contract           tests that every mechanism should pass
 noisy_counts       lower bound on the epsilon of a noisy count
 caveats            when it means little that no check has failed
@@ -36,7 +37,7 @@ delta, confidence  of the bound on epsilon, or of its interval. Where delta is o
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict
 from p2p_labeldp.auditing.lower_bound import LowerBound
-from p2p_labeldp.auditing.mechanism import AuditedMechanism, measured_epsilon
+from p2p_labeldp.auditing.mechanism import AuditedMechanism
 from p2p_labeldp.auditing.observations import OnesSample, Rounds
 from p2p_labeldp.auditing.transcripts import rounds_of_events
 
@@ -48,6 +49,5 @@ __all__ = [
     "AuditedMechanism",
     "OnesSample",
     "Rounds",
-    "measured_epsilon",
     "rounds_of_events",
 ]

@@ -11,26 +11,23 @@ Each requirement has a name in the report:
     channel            (if there is one) shape (K, K), finite, not negative, rows sum to 1
     channel_observed   (if there is one) the outputs of each label have its distribution
     channel_epsilon    (with epsilon) the channel's hockey-stick divergence at epsilon is at most delta
-    claim              (with epsilon) an audit does not refute it: epsilon_lower <= epsilon
     conformance        (if it shows rounds) the rounds have the distribution of Algorithm 2
 
-A mechanism that meets all requirements is reported as broken with probability at most 3 SIGNIFICANCE. Only
-channel_observed, claim and conformance depend on chance.
+A mechanism that meets all requirements is reported as broken with probability at most 2 SIGNIFICANCE. Only
+channel_observed and conformance depend on chance. Whether the stated epsilon holds is left to ``learned_attack``.
 """
 
 import math
 import random
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.auditing import p_values, ranges
+from p2p_labeldp.auditing import p_values
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE, Conformance, conformance
-from p2p_labeldp.auditing.lower_bound import LowerBound
-from p2p_labeldp.auditing.mechanism import AuditedMechanism, ShowsRounds, measured_epsilon
+from p2p_labeldp.auditing.mechanism import AuditedMechanism, ShowsRounds, claim_of
 from p2p_labeldp.auditing.observations import Array, Reals
-from p2p_labeldp.errors import check_integer, check_number
+from p2p_labeldp.errors import check_integer
 from p2p_labeldp.mechanisms.log_odds import factor_of
 
 ROUNDING = 1e-9  # allowed error of a stated value, for floating-point rounding
@@ -42,12 +39,10 @@ class ContractReport:
 
     Args:
         clauses: For each requirement's name, the observed fault, or an empty string if the requirement is met.
-        bound: Lower bound that was compared with the stated epsilon, if there is one.
         conformance: Result of the distribution tests, if the mechanism shows rounds.
     """
 
     clauses: dict[str, str]
-    bound: LowerBound | None = None
     conformance: Conformance | None = None
 
     @property
@@ -59,16 +54,13 @@ class ContractReport:
         return "\n".join(f"{name}: {fault or 'holds'}" for name, fault in self.clauses.items())
 
 
-def check(
-    mechanism: AuditedMechanism, *, cluster_size: int, seed: int, trials: int = 100_000, rows: int = 2_000
-) -> ContractReport:
+def check(mechanism: AuditedMechanism, *, cluster_size: int, seed: int, rows: int = 2_000) -> ContractReport:
     """Tests all requirements that apply to the mechanism.
 
     Args:
         cluster_size: Number of labels in one run of the mechanism. 1 is enough for a local mechanism.
         seed: Seed of the generators that the mechanism gets.
-        trials: Runs on each data set of the audit.
-        rows: Runs for the other requirements.
+        rows: Number of runs in each test.
     """
     classes = check_integer(mechanism.classes, "classes", least=2)
     check_integer(cluster_size, "cluster_size", least=1)
@@ -78,7 +70,8 @@ def check(
     clauses = {"outputs": _describe_output_fault(mechanism, labels, seed)}
     if clauses["outputs"]:
         return ContractReport(clauses=clauses)  # the other tests need valid outputs
-    epsilon, delta = _claim(mechanism)
+    stated, delta = claim_of(mechanism)
+    epsilon = math.inf if stated is None else stated
     clauses["determinism"] = _determinism(mechanism, labels, seed)
     if epsilon < math.inf:
         clauses["randomness"] = _randomness(mechanism, labels, seed)
@@ -89,33 +82,13 @@ def check(
         if not clauses["channel"]:
             clauses["channel_observed"] = _channel_observed(mechanism, labels, matrix, seed)
             if epsilon < math.inf:
-                clauses["channel_epsilon"] = _channel_epsilon(matrix, epsilon, delta)
-    bound = None
-    if epsilon < math.inf:
-        bound = measured_epsilon(
-            mechanism,
-            cluster_size=cluster_size,
-            trials=trials,
-            rng=np.random.default_rng([seed, 1]),
-            delta=delta,
-            confidence=1.0 - SIGNIFICANCE,
-        )
-        refuted = bound.epsilon_lower > epsilon + ROUNDING
-        clauses["claim"] = f"the mechanism states epsilon {epsilon:.6g}, but {bound}" if refuted else ""
+                clauses["channel_epsilon"] = _channel_epsilon(matrix, epsilon, delta or 0.0)
     results = None
     if isinstance(mechanism, ShowsRounds):
         shown = mechanism.show(labels, np.random.default_rng([seed, 2]))
         results = conformance(shown, flip_probability=mechanism.flip_probability)
         clauses["conformance"] = f"failed: {', '.join(results.failed)}" if results.failed else ""
-    return ContractReport(clauses=clauses, bound=bound, conformance=results)
-
-
-def _claim(mechanism: AuditedMechanism) -> tuple[float, float]:
-    """Returns the stated epsilon and delta. Epsilon is infinite if none is stated."""
-    epsilon: Any = getattr(mechanism, "epsilon", math.inf)
-    if epsilon != math.inf:
-        epsilon = check_number(epsilon, "mechanism.epsilon", least=0)
-    return epsilon, ranges.delta(getattr(mechanism, "delta", 0.0))
+    return ContractReport(clauses=clauses, conformance=results)
 
 
 def _describe_output_fault(mechanism: AuditedMechanism, labels: Array, seed: int) -> str:

@@ -15,6 +15,7 @@ from p2p_labeldp.errors import ConfigurationError, check_integer
 
 Array = npt.NDArray[np.integer[Any]]
 Reals = npt.NDArray[np.float64]
+Flags = npt.NDArray[np.bool_]
 
 UNSEEN = -1
 

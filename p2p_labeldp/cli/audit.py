@@ -44,10 +44,10 @@ measured and the exact epsilon are then those of these M members. In rounds of r
 With --classes above 2, one member has label 0 or 1, and all others have label 2. The attack compares the numbers of
 reports of 0 and of 1. The output has the accountant's upper bound and the attack's lower bound, but no estimate.
 
---mechanism audits another mechanism at --epsilon: one such as cluster_rr, or your own class with a method `release`.
-The audit sees the labels that the mechanism releases for one cluster, and fails if its lower bound is above the stated
-epsilon. An object with `classes` and `sample(labels, rng)` is first tested for the requirements of all mechanisms. If
-it has a flip_probability, it is then audited like resampling, and otherwise at its own delta.
+--mechanism audits another mechanism: one such as cluster_rr at --epsilon, or your own class with a method `release` or
+`sample`. The audit learns an attack from the mechanism's own rounds: it searches for the most exposed member and the
+worst labels of the others, fits a classifier, and counts one event on new rounds. It fails if that lower bound is above
+the stated epsilon. A class with a flip_probability but no epsilon states that it is resampling, and is tested for that.
 
 --mechanism masked_counts audits the noise of a count. It uses the smallest number of honest members that the guarantee
 allows for, or the number in --honest. It fails if it measures more than --epsilon.
@@ -77,7 +77,9 @@ def command(
             *FLIP.options, metavar="F", help="Flip probability, 0 to 1 - 1/K. Default: 0.1, or that of --mechanism."
         ),
     ] = None,
-    delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
+    delta: Annotated[
+        float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2, or that of --mechanism.")
+    ] = None,
     confidence: Annotated[
         float, typer.Option(metavar="C", help="Confidence of interval and bound.")
     ] = AUDIT_CONFIDENCE,

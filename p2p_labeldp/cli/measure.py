@@ -18,12 +18,13 @@ from p2p_labeldp.cli.output.screen import Screen
 from p2p_labeldp.cli.usage.measure import MeasureOptions
 from p2p_labeldp.config import size_sweep
 from p2p_labeldp.config.changes import as_options
+from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment.request import JobRequest
 from p2p_labeldp.measuring import MeasureSettings, SavedRows
 from p2p_labeldp.measuring.computing import effort, saved_rows, suggested_run
 from p2p_labeldp.measuring.output import captions, printed_answer, printed_tables, size_choice
-from p2p_labeldp.measuring.row import Row, plain
+from p2p_labeldp.measuring.row import Row, is_resampling, plain
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.runtime.processes import machine_limits
@@ -36,7 +37,10 @@ def main(options: MeasureOptions) -> None:
     """Measures the sizes, and prints the result."""
     source = options.source
     screen = _MeasureScreen(options)
-    request = JobRequest(settings=source.resolved, configuration_name=options.configuration, listener=screen)
+    command_line = quoted(["p2p-labeldp", *options.command_words]) if options.command_words else ""
+    request = JobRequest(
+        settings=source.resolved, configuration_name=options.configuration, listener=screen, command_line=command_line
+    )
     sizes = "--sizes" if options.cluster_size is None else "--cluster-size"
     with answers.refusing("steps", sizes=sizes, **source.options):  # errors name the option, and not its key
         try:
@@ -103,7 +107,7 @@ class _MeasureScreen(Screen, MeasureListener):
 
     def size_is_measured(self, row: Row) -> None:
         self._done.add(row.cluster_size)
-        self._step.announce(printed_tables.one_line(row, resamples=self.settings.resamples), verbose=True)
+        self._step.announce(printed_tables.one_line(row), verbose=True)
         self.size_progresses("")
 
     def all_are_measured(self, rows: Sequence[Row]) -> None:
@@ -196,9 +200,9 @@ def _results(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[
         trials = _trials_text([row.trials for row in rows])
         names = source.title if source.own or source.title == data else f"{source.title} on {data}"
         about = f"{names}, {runs}, {trials}, confidence {options.confidence:g}, seed {options.seed}"
-        tables = printed_answer.in_full(rows, resamples=settings.resamples, verbose=True)
+        tables = printed_answer.in_full(rows, verbose=True)
         return printed_answer.with_verdict(rows, [layout.TextSection("", [about]), *tables])
-    return printed_answer.sections(rows, resamples=settings.resamples, data=data, more="--verbose has more.")
+    return printed_answer.sections(rows, data=data, more="--verbose has more.")
 
 
 def _ending(
@@ -232,7 +236,7 @@ def _next(options: MeasureOptions, settings: MeasureSettings, rows: Sequence[Row
 
 def _plan_words(settings: MeasureSettings, row: Row) -> list[str]:
     """Returns the ``plan`` of a real round with such clusters; nothing if that command has no plan for them."""
-    if not settings.resamples:
+    if not is_resampling(row):
         return []
     words = ["plan", "--cluster-size", str(row.cluster_size), "--epsilon", _epsilon_to_plan(settings, row)]
     adversary = settings.config.exchange.adversary or "malicious"

@@ -16,7 +16,7 @@ parameter would be ignored.
 - ``table_preview``: finds out which of the hidden columns a table has
 - ``reading``: ``load`` and the hash; ``text_files`` reads what users have written, and ``spellings`` single values
 - ``saved_runs``, ``repeats``: the files of a saved run, and what its repeat takes over
-- ``saved_sweeps``: the files of a sweep, by which other commands recognise its directory
+- ``saved_sweeps``: the files of a sweep or a measurement, by which other commands recognise its directory
 - ``key_checks``: refuses an unknown key or a wrong value, and says what a user can have meant
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``unused_keys``: names the keys without an effect

@@ -13,6 +13,8 @@ from p2p_labeldp.results import json_text
 
 _ONLY_SAVED = ("table", "accuracy_runs", "auc_runs", "split_sizes", "lost_cluster_share")
 """The fields that only ``measure.jsonl`` has."""
+_AT_ANOTHER_DELTA = ("mate_epsilon", "mate_delta")
+"""The fields that a table leaves out, so that all its epsilons hold at its ``delta`` and can be drawn together."""
 OF_MODELS = (
     *("accuracy", "accuracy_low", "accuracy_high", "accuracy_non_private", "accuracy_majority", "accuracy_runs"),
     *("auc", "auc_low", "auc_high", "auc_non_private", "auc_runs", "runs_without_auc"),
@@ -29,7 +31,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     unless ``pool`` is set.
 
     The texts describe resampling. Another mechanism has the epsilons that it states, and null in the fields
-    that only resampling has. Its ``verdict`` is ``fail`` if ``epsilon_lower`` is above ``epsilon``.
+    that only resampling has. If it states none, ``epsilon`` is infinite.
+    Its ``verdict`` is ``fail`` if ``epsilon_lower`` is above ``epsilon``.
 
     Example:
         >>> from p2p_labeldp import measure
@@ -55,7 +58,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Exact epsilon of a trusted shuffler with the same flip probability, at ``delta``."""
     mate_epsilon: float | None
     """Epsilon against the learner with one colluding member, at ``mate_delta``. That delta is much larger than
-    ``delta``, so compare ``epsilon`` with ``colluder_epsilon`` instead."""
+    ``delta``, so compare ``epsilon`` with ``colluder_epsilon`` instead. For this reason, ``measure.csv`` and
+    ``frame()`` have neither this field nor the next."""
     mate_delta: float | None
     """Probability that the colluding member gets the victim's true label, plus ``delta``."""
     epsilon_lower: float
@@ -107,7 +111,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     steps: int | None = None
     """Length of umbrella sampling; 0 for real peers, and null in rows that were saved without an estimate."""
     attack: str | None = None
-    """What was measured, in words. With more than two classes, it is the attack behind ``epsilon_lower``."""
+    """What was measured, in words. Without an estimate, it is the attack behind ``epsilon_lower``."""
     no_interval: str | None = None
     """The reason, if there is no estimate."""
     claim: str | None = None
@@ -169,6 +173,11 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Epsilon against the learner with one colluding member, at the same ``delta`` as ``epsilon``."""
 
 
+def is_resampling(row: Row) -> bool:
+    """Returns whether a row has the epsilons of resampling. A user's class has them only if it has passed as that."""
+    return row.mate_delta is not None
+
+
 def has_too_few_rows(row: Row) -> bool:
     """Returns whether the data have fewer rows than one cluster of this size, so that there is no model."""
     return (row.no_accuracy or "").endswith(TOO_FEW_ROWS)
@@ -176,12 +185,16 @@ def has_too_few_rows(row: Row) -> bool:
 
 def columns(row: Row) -> dict[str, Any]:
     """Returns the fields that are the columns of a table."""
-    return {name: value for name, value in msgspec.structs.asdict(row).items() if name not in _ONLY_SAVED}
+    return _without(row, _ONLY_SAVED + _AT_ANOTHER_DELTA)
 
 
 def plain(row: Row) -> dict[str, Any]:
-    """Returns the row as a dictionary for JSON and CSV output."""
-    return dict(json_text.plain(columns(row)))
+    """Returns the row as a dictionary for JSON."""
+    return dict(json_text.plain(_without(row, _ONLY_SAVED)))
+
+
+def _without(row: Row, names: tuple[str, ...]) -> dict[str, Any]:
+    return {name: value for name, value in msgspec.structs.asdict(row).items() if name not in names}
 
 
 def to_line(row: Row) -> str:

@@ -105,6 +105,11 @@ class Code:
         classes = signature(self.found).parameters.get("num_classes")
         return classes is not None and classes.default is classes.empty
 
+    def takes(self, keyword: str) -> bool:
+        """Returns whether ``made`` passes this keyword on. A finished object takes none."""
+        is_finished = not isinstance(self.found, type) and hasattr(self.found, "sample")
+        return not is_finished and keyword in signature(self.found).parameters
+
     def made(self, **offered: Any) -> Any:
         """Returns the user's object, or calls the class or function with those of the keywords that it takes."""
         maker = self.found
@@ -141,6 +146,7 @@ class _Claimed:
             stated: Any = getattr(own, "epsilon", None)
             self.epsilon = check_number(stated, f"{code.name}.epsilon", above=0)
             self.needs_curator = bool(getattr(own, "needs_curator", True))
+            self.statistic = getattr(own, "statistic", None)
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:
         with blaming(self.code):
@@ -199,20 +205,8 @@ def load(reference: str | Code, *, flip_probability: float | None = None) -> Aud
     return mechanism
 
 
-def load_flipping(reference: str | Code, *, flip_probability: float | None = None) -> AuditedMechanism:
-    """Loads a user's mechanism to measure as resampling. It must have two classes and a ``flip_probability``."""
-    mechanism = load(reference, flip_probability=flip_probability)
-    if not flips(mechanism):
-        raise ConfigurationError(
-            f"{reference} cannot be measured as resampling, which needs a flip_probability and {CLASSES} classes;"
-            " use the audit command",
-            field=FIELD,
-        )
-    return mechanism
-
-
 def flips(mechanism: AuditedMechanism) -> bool:
-    """Returns whether the mechanism claims to be resampling: it has two classes and a flip probability."""
+    """Returns whether the mechanism can be compared with resampling: it has two classes and a flip probability."""
     return mechanism.classes == CLASSES and getattr(mechanism, "flip_probability", None) is not None
 
 

@@ -36,10 +36,11 @@ FINDINGS = {
     "ones_between": _WRONG_COUNT,
     "pool_scores": _WRONG_COUNT,
     "attack_counts": _WRONG_COUNT,
-    "conformance": "the reports do not have the distribution of resampling",
+    "conformance": (
+        "the class is not resampling with its flip_probability; if it is meant to differ, give it an attribute epsilon"
+    ),
     "channel_observed": "the released labels do not follow the mechanism's channel",
     "channel_epsilon": "the mechanism's channel does not have the stated epsilon",
-    "claim": "the reports reveal more than the stated epsilon allows",
     "epsilon": "the reports reveal more than the stated epsilon allows",
 }
 _UNNAMED = "the reports contradict the stated guarantee"  # rows of earlier versions do not name their checks

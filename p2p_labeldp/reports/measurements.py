@@ -56,7 +56,10 @@ def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
         f"epsilon is at least {places_down(record['epsilon_lower'])} at delta {digits_up(record['delta'])},"
         f" confidence {record['confidence']:g}; a lower bound, not a guarantee"
     )
-    return lines | ({"finding": text} if (text := contradiction(record)) else {})
+    if finding := contradiction(record):
+        return lines | {"finding": finding}
+    is_learned = record["attack"] not in (None, many_classes.ATTACK) and not record["method"]
+    return lines | ({"attack": record["attack"]} if is_learned else {})
 
 
 def contradiction(record: Mapping[str, Any]) -> str | None:

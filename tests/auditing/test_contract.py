@@ -11,7 +11,7 @@ from support.bugs import broken_mechanisms as broken
 from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.audit import audit
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
-from p2p_labeldp.auditing.mechanism import AuditedMechanism, RoundSampler, ShowsRounds, measured_epsilon
+from p2p_labeldp.auditing.mechanism import AuditedMechanism, RoundSampler, ShowsRounds
 from p2p_labeldp.errors import ConfigurationError
 
 
@@ -53,19 +53,17 @@ class Algorithm2:
 
 
 def broken_clauses(mechanism, **more):
-    return set(contract.check(mechanism, **{"cluster_size": 4, "seed": 1, "trials": 20_000} | more).broken)
+    return set(contract.check(mechanism, **{"cluster_size": 4, "seed": 1} | more).broken)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("classes", depth.cases([2, 3, 10], usual=[2, 3]))
 def test_randomized_response_meets_all_requirements(classes):
-    report = contract.check(Response(classes=classes), cluster_size=4, seed=1, trials=20_000)
+    report = contract.check(Response(classes=classes), cluster_size=4, seed=1)
     assert not report.broken
     assert set(report.clauses) == {
-        *("outputs", "determinism", "randomness", "channel", "channel_observed", "channel_epsilon", "claim"),
+        *("outputs", "determinism", "randomness", "channel", "channel_observed", "channel_epsilon"),
     }
-    assert 0.3 < report.bound.epsilon_lower <= 1.0
-    assert "claim: holds" in str(report)
+    assert "channel: holds" in str(report)
 
 
 @pytest.mark.medium
@@ -92,19 +90,8 @@ class Overclaims(Response):
         self.epsilon = 1.0
 
 
-def test_epsilon_below_that_of_the_channel_fails_two_requirements():
-    assert broken_clauses(Overclaims()) == {"channel_epsilon", "claim"}
-
-
-@pytest.mark.medium
-def test_wrong_epsilon_is_detected_without_a_channel():
-    class Opaque(Overclaims):
-        channel = None
-
-    assert broken_clauses(Opaque()) == {"claim"}
-    opaque = Opaque()
-    opaque.epsilon = 2.0
-    assert broken_clauses(opaque) == set()
+def test_epsilon_below_that_of_the_channel_is_named():
+    assert broken_clauses(Overclaims()) == {"channel_epsilon"}
 
 
 @pytest.mark.medium
@@ -114,21 +101,6 @@ def test_large_enough_delta_makes_the_guarantee_true():
     assert broken_clauses(mechanism) == set()
     mechanism.delta *= 0.8
     assert "channel_epsilon" in broken_clauses(mechanism)
-
-
-@pytest.mark.medium
-def test_mechanism_that_reveals_a_neighbours_label_is_detected_only_on_clusters():
-    class Copies(Response):
-        channel = None
-
-        def sample(self, labels, rng):
-            outputs = super().sample(labels, rng)
-            outputs[:, -1] = labels[:, 0]  # the last member reports the first member's true label
-            return outputs
-
-    assert "claim" in broken_clauses(Copies(), cluster_size=2)
-    # With four members, the number of other outputs still shows it.
-    assert "claim" in broken_clauses(Copies(), cluster_size=4)
 
 
 def variant(**methods):
@@ -212,7 +184,7 @@ def test_mechanism_without_randomness_is_accepted_if_it_states_no_guarantee():
     assert broken_clauses(Identity()) == set()
     claims = Identity()
     claims.epsilon = 3.0
-    assert broken_clauses(claims) == {"randomness", "claim"}
+    assert broken_clauses(claims) == {"randomness"}
 
 
 def test_epsilon_that_is_no_number_is_refused():
@@ -221,15 +193,6 @@ def test_epsilon_that_is_no_number_is_refused():
         mechanism.epsilon = wrong
         with pytest.raises(ConfigurationError, match="epsilon"):
             contract.check(mechanism, cluster_size=2, seed=1)
-
-
-@pytest.mark.medium
-def test_measured_epsilon_of_one_label_is_near_the_exact_one_and_below_it():
-    # 20 audits exceed the exact epsilon with probability at most 5e-8 each, so one of them does with 1e-6.
-    for seed in range(20):
-        rng = np.random.default_rng(seed)
-        bound = measured_epsilon(Response(), cluster_size=1, trials=60_000, rng=rng, confidence=1 - 5e-8)
-        assert 0.8 < bound.epsilon_lower <= 1.0
 
 
 @pytest.mark.medium

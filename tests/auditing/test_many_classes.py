@@ -10,8 +10,8 @@ from scipy.stats import multinomial
 
 import p2p_labeldp
 from p2p_labeldp.auditing import many_classes
+from p2p_labeldp.auditing.learned_attack.bound import learned_bound
 from p2p_labeldp.auditing.lower_bound import log_ratios
-from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.errors import ConfigurationError
@@ -105,7 +105,7 @@ def test_the_command_takes_the_number_of_classes(capsys):
     assert found["epsilon"] == stated.epsilon
 
 
-@pytest.mark.parametrize("other", [{"engine": "virtual"}, {"pool": 12}, {"mechanism": "uniform_rr"}])
+@pytest.mark.parametrize("other", [{"engine": "virtual"}, {"pool": 12}, {"mechanism": "masked_counts"}])
 def test_classes_are_refused_where_no_audit_has_them(other):
     with pytest.raises(ConfigurationError, match="num_classes: 10 given, but more than two classes are audited only"):
         p2p_labeldp.audit(**TEN, **other)
@@ -115,5 +115,5 @@ def test_classes_are_refused_where_no_audit_has_them(other):
 def test_the_bound_for_any_mechanism_counts_both_classes_too():
     """Counting one class gives less than 0.6 here. The limit is four standard errors below the expected bound."""
     engine = PopulationSource(cluster_size=8, flip_probability=0.27, seed=0, classes=3)
-    found = measured_epsilon(engine, cluster_size=8, trials=60_000, rng=np.random.default_rng(0), delta=1 / 64)
+    found, _ = learned_bound(engine, cluster_size=8, trials=60_000, rng=np.random.default_rng(0), delta=1 / 64)
     assert 0.66 < found.epsilon_lower < 1

@@ -15,7 +15,7 @@ QUICK = [
     "breast-cancer", "--set", "data.peers=100", "--set", "mechanism.flip_probability=0.1",
     "--sizes", "8,16", "--trials", "400", "--seed", "5", "--steps", "0",
 ]  # fmt: skip
-FILES = ["measure-overview.png", "measure-overview.svg"]
+FILES = ["measure-overview.png", "measure-overview.svg", "measure-settings.txt"]
 FILES += ["measure.csv", "measure.jsonl", "measure.pdf", "measure.png", "measure.svg"]
 
 
@@ -42,6 +42,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     kept = [json.loads(line) for line in (tmp_path / "new" / "one" / "measure.jsonl").read_text().splitlines()]
     for row in kept:
         del row["accuracy_runs"], row["split_sizes"], row["auc_runs"], row["lost_cluster_share"]
+        del row["mate_epsilon"], row["mate_delta"]
     assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept] == rows
 
 
@@ -100,14 +101,14 @@ def test_with_a_target_the_output_says_first_how_to_see_epsilon_fall(capsys, tmp
 
 @pytest.fixture
 def _ctrl_c_at_size_16(monkeypatch, two_accuracy_runs):
-    claimed_flip = one_size.claimed_flip
+    planned_flip = one_size.planned_flip
 
-    def interrupted(settings, size):
+    def interrupted(config, size, classes):
         if size == 16:
             raise KeyboardInterrupt
-        return claimed_flip(settings, size)
+        return planned_flip(config, size, classes)
 
-    monkeypatch.setattr(one_size, "claimed_flip", interrupted)
+    monkeypatch.setattr(one_size, "planned_flip", interrupted)
 
 
 @pytest.mark.slow
@@ -220,3 +221,16 @@ def test_a_table_that_cannot_be_written_does_not_cost_the_answer(capsys, tmp_pat
     assert "the finished sizes are saved" in err
     assert "measure.csv' can't be written" in err
     assert not list(tmp_path.glob(".*.partial"))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
+def test_the_directory_says_what_was_measured_and_report_recognises_it(capsys, tmp_path):
+    told(capsys, tmp_path, "--sizes", "8")
+    told(capsys, tmp_path, "--sizes", "8,16")
+    _, latest, earlier = (tmp_path / "measure-settings.txt").read_text(encoding="utf-8").split("\n\n")
+    assert latest.startswith("command    p2p-labeldp measure breast-cancer ")
+    assert {"data       breast-cancer", "sizes      8, 16", "fixed      data.peers = 100"} <= set(latest.splitlines())
+    assert "sizes      8" in earlier.splitlines()
+    assert main(["report", str(tmp_path)]) == 2
+    assert "holds a measurement, and not a saved run; see measure.csv for its results" in capsys.readouterr().err

@@ -10,7 +10,7 @@ import sys
 
 import numpy as np
 import pytest
-from support.commands.printed_output import words_of
+from support.commands.printed_output import replacing, words_of
 
 from p2p_labeldp import (
     Accountant,
@@ -288,7 +288,7 @@ def test_a_faulty_mechanism_is_refused_in_one_line(capsys, name, line):
 def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdict):
     for command in (AUDIT, MEASURE):
         words = [word for word in command if word != "--json"]
-        assert main([*words, "--trials", "300", "--mechanism", f"mine.py:{name}"]) == int(verdict == "fail")
+        assert main(replacing(words, ["--trials", "300", "--mechanism", f"mine.py:{name}"])) == int(verdict == "fail")
         shown = capsys.readouterr().out
         assert f"Verdict  {verdict.title()}ed" in shown
         assert "0.00e" not in shown  # delta is 0

@@ -6,7 +6,6 @@ import pytest
 
 from p2p_labeldp import measure
 from p2p_labeldp.cli import main
-from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.measuring.computing import saved_rows
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.own_code import own_mechanism
@@ -158,9 +157,7 @@ def test_any_other_mechanism_is_checked_against_its_stated_guarantee(capsys, min
     assert (found["delta"], found["conformance"]) == (0.0, {})
     caught = audited(capsys, mine("Overclaims"))
     assert caught["verdict"] == "fail"
-    assert caught["contract"]["claim"].startswith(
-        "the mechanism states epsilon 0.5, but measured: epsilon is at least 0.9"
-    )
+    assert (caught["failed"], caught["epsilon"]) == (["epsilon"], 0.5)
     assert main(["audit", "--cluster-size", "4", "--trials", "2000", "--mechanism", mine("Overclaims")]) == 1
     assert capsys.readouterr().out.startswith("Verdict  Failed: the reports reveal more than the stated epsilon allows")
 
@@ -231,9 +228,8 @@ def test_any_other_mechanism_is_measured_against_its_stated_guarantee(mine, name
 
 
 def test_only_a_mechanism_with_a_flip_probability_counts_as_resampling(mine):
-    with pytest.raises(ConfigurationError, match="use the audit command"):
-        own_mechanism.load_flipping(mine("Response"))
-    assert own_mechanism.load_flipping(mine("Right")).classes == 2
+    assert not own_mechanism.flips(own_mechanism.load(mine("Response")))
+    assert own_mechanism.flips(own_mechanism.load(mine("Right")))
 
 
 @pytest.mark.parametrize(

@@ -48,13 +48,13 @@ above 256 members (128 on processes) run the curious rule, to save time. You can
 The estimate "by flip rate" is no attack: it is the formula at the rate at which the peers flipped. The accuracy always
 comes from arrays.
 
---mechanism names another mechanism, such as cluster_rr, or your own class. Such a mechanism gets a lower bound from
-20,000 trials, and fails if that bound is above its stated epsilon. A class that has classes = 2, a flip_probability and
-sample(labels, rng) is measured like resampling.
+--mechanism names another mechanism, such as cluster_rr, or your own class. Such a mechanism gets a lower bound, from an
+attack that is learned from its own rounds, and fails if that bound is above its stated epsilon. A class that has a
+flip_probability and passes the tests of resampling also gets the estimate.
 
-The command writes measure.jsonl, measure.csv and a figure (measure.png, .svg and .pdf) to the directory DIR, and a
-simpler figure as measure-overview.png and .svg. After an interruption, start the same command again: it skips the sizes
-that measure.jsonl already has for the same settings.
+The command writes measure.jsonl, measure.csv, measure-settings.txt and a figure (measure.png, .svg and .pdf) to the
+directory DIR, and a simpler figure as measure-overview.png and .svg. After an interruption, start the same command
+again: it skips the sizes that measure.jsonl already has for the same settings.
 
 Examples:
 
@@ -98,9 +98,8 @@ class MeasureOptions(Options):
         int | None,
         typer.Option(
             metavar="N",
-            help="Rounds of a cluster for each lower bound. Default: 1,000,000, falling to 20,000 for large clusters"
-            " unless the code is your own;"
-            f" for cluster-sizes, {size_sweep.QUICK.trials:,}; with peers, enough for an interval.",
+            help="Rounds of a cluster for each lower bound. Default: 1,000,000, falling to 20,000 for large clusters;"
+            f" for resampling on cluster-sizes, {size_sweep.QUICK.trials:,}; with peers, enough for an interval.",
         ),
     ] = None
     engine: measuring.Engine = "population"

@@ -2,12 +2,14 @@
 
 | code under test | lower bound and verdict | interval |
 |---|---|---|
-| resampling on the population engine, or a user's variant | many plain rounds | umbrella sampling |
+| resampling on the population engine | many plain rounds | umbrella sampling |
 | real peers, on ``virtual`` or ``processes`` | a few rounds, and ``small_clusters`` | their flip rate |
 | resampling with a pool that lacks some members | the same, for the score of ``auditing.pools`` | the same |
 | resampling with more than two classes | many plain rounds, for the score of ``auditing.many_classes`` | none |
 | masked counts | one noisy count | none |
-| any other mechanism | the labels that it releases | none |
+| any other mechanism | an attack that is learned from its rounds | none |
+
+A user's class with ``sample`` can be either the first or the last kind, and ``variant_audit`` finds out which.
 """
 
 import itertools
@@ -27,10 +29,11 @@ from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.epsilon_estimates.estimate import EpsilonEstimate, NoInterval, NoUpperEnd
 from p2p_labeldp.auditing.epsilon_estimates.flip_rate import by_flip_rate
 from p2p_labeldp.auditing.epsilon_estimates.umbrella import by_umbrella_sampling
-from p2p_labeldp.auditing.lower_bound import lower_bound
-from p2p_labeldp.auditing.mechanism import CHUNK, AuditedMechanism, RoundSampler, Sampler, measured_epsilon
+from p2p_labeldp.auditing.learned_attack.bound import learned_bound
+from p2p_labeldp.auditing.lower_bound import LowerBound, lower_bound
+from p2p_labeldp.auditing.mechanism import CHUNK, AuditedMechanism, Sampler
 from p2p_labeldp.auditing.noisy_counts import audit_count
-from p2p_labeldp.auditing.observations import Array
+from p2p_labeldp.auditing.observations import Array, DrawsOnes, DrawsRounds
 from p2p_labeldp.auditing.peer_checks import PeerRounds
 from p2p_labeldp.engines import population_source
 from p2p_labeldp.engines.peer_source import NetworkSource
@@ -42,7 +45,8 @@ from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.randomness import ShareWords
 
 RELEASES = 20_000
-"""Default number of releases on each data set. One takes 0.07 to 0.4 ms, and two classes have eight data sets."""
+"""Default number of trials of a mechanism with ``release``. One takes 0.07 to 0.4 ms, and the search adds six."""
+_SEES_ONLY = "an estimate needs resampling; this audit sees only {}"
 _ROUND_NUMBERS = 1 << 10
 """Round numbers reserved for each size of a sweep. Its audit uses three."""
 _Findings = tuple[audits.Audit, EpsilonEstimate, str | None]  # the last is the caveat
@@ -72,13 +76,11 @@ class ClusterAudit:
     on_rounds: Callable[[int], None] = population_source.unwatched
     small_clusters: int = 0
 
-    def of_resampling(
-        self, code: NetworkSource | AuditedMechanism | None, flip: float
-    ) -> tuple[audits.Audit, dict[str, Any]]:
+    def of_resampling(self, code: NetworkSource | None, flip: float) -> tuple[audits.Audit, dict[str, Any]]:
         """Returns the audit, and its record with the exact ``epsilon``, the estimate, and a verdict on both.
 
         Args:
-            code: Real peers, a user's mechanism, or None for the population engine.
+            code: Real peers, or None for the population engine.
             flip: Flip probability that the code states.
 
         Raises:
@@ -89,7 +91,7 @@ class ClusterAudit:
             audit, estimate, caveat = self._of_peers(code, flip, delta)
             record: dict[str, Any] = {"steps": 0, "adversary": code.adversary, "small_clusters": self.small_clusters}
         else:
-            audit, estimate, caveat = self._of_arrays(code, flip, delta)
+            audit, estimate, caveat = self._of_arrays(flip, delta)
             record = {"steps": self.steps}
         if self.pool is None:
             exact = cluster.epsilon(cluster_size=self.size, flip_probability=flip, delta=delta)
@@ -100,25 +102,24 @@ class ClusterAudit:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
         return audit, with_caveat(record, caveat)
 
-    def _of_arrays(self, code: AuditedMechanism | None, flip: float, delta: float) -> _Findings:
+    def _of_arrays(self, flip: float, delta: float) -> _Findings:
+        if self.pool is None:
+            engine = self._engine(flip, drawn=self._counting(self.trials))
+            audit = self.of_plain_rounds(engine.draw_ones, engine.draw_rounds, flip, delta)
+            return audit, *self.estimated(engine, audit, flip)
+        source = PoolSource(self._engine(flip), self.pool)
+        audit = self._of_pool(source, self.pool, flip, delta)
+        return audit, *self.estimated(source, audit, flip)
+
+    def of_plain_rounds(self, ones: DrawsOnes, whole: DrawsRounds, flip: float, delta: float) -> audits.Audit:
+        """Runs the attack that is best on resampling, and tests whether the rounds have its distribution."""
+        at: dict[str, Any] = {"delta": delta, "confidence": self.confidence, "trials": self.trials}
+        return audits.audit(ones, cluster_size=self.size, flip_probability=flip, draw_rounds=whole, **at)
+
+    def estimated(self, code: AuditedMechanism, audit: audits.Audit, flip: float) -> tuple[EpsilonEstimate, str | None]:
+        """Returns the estimate by umbrella sampling, unless the ``audit`` contradicts it, and the caveat."""
         size = self.size
-        at: dict[str, Any] = {"delta": delta, "confidence": self.confidence}
-        if self.pool is not None:
-            code = PoolSource(self._engine(flip), self.pool)
-            audit = self._of_pool(code, self.pool, flip, delta)
-        else:
-            if code is None:
-                code = engine = self._engine(flip, drawn=self._counting(self.trials))
-                ones = engine.draw_ones
-                whole = engine.draw_rounds
-            else:
-                rng = np.random.default_rng([self.seed, size if self.in_sweep else 6])
-                source = RoundSampler(mechanism=code, cluster_size=size, rng=rng)
-                ones = source.ones
-                whole = source.rounds
-            audit = audits.audit(
-                ones, cluster_size=size, flip_probability=flip, trials=self.trials, draw_rounds=whole, **at
-            )
+        at: dict[str, Any] = {"delta": audit.bound.delta, "confidence": self.confidence}
         rng = np.random.default_rng([self.seed, size, 2])
         try:
             estimate = by_umbrella_sampling(
@@ -126,10 +127,10 @@ class ClusterAudit:
             )
             _check_against_bound(estimate, audit)
         except NoUpperEnd as reason:
-            return audit, EpsilonEstimate(no_interval=str(reason)), caveats.MAY_BE_INFINITE
+            return EpsilonEstimate(no_interval=str(reason)), caveats.MAY_BE_INFINITE
         except NoInterval as reason:
-            return audit, EpsilonEstimate(no_interval=str(reason)), self._caveat_of_plain_rounds(audit, flip)
-        return audit, estimate, None
+            return EpsilonEstimate(no_interval=str(reason)), self._caveat_of_plain_rounds(audit, flip)
+        return estimate, None
 
     def _caveat_of_plain_rounds(self, audit: audits.Audit, flip: float) -> str | None:
         shown = pools.expected_shown_members(cluster_size=self.size, pool=self.pool or self.size)
@@ -242,31 +243,31 @@ class ClusterAudit:
             cluster_size=self.size, flip_probability=flip, seed=self.seed, first_round=first, **options
         )
 
-    def of_stated(self, mechanism: LabelMechanism | AuditedMechanism, *, honest: int | None = None) -> dict[str, Any]:
-        """Returns a record with a lower bound on epsilon. Its verdict fails if that is above the stated epsilon.
+    def of_stated(self, mechanism: LabelMechanism, *, honest: int | None = None) -> dict[str, Any]:
+        """Returns the record of a mechanism with ``release``. It fails if the bound is above the stated epsilon.
 
         Masked counts get the noise of ``honest`` members; by default the fewest that the guarantee allows for.
         """
-        stated = getattr(mechanism, "epsilon", math.inf)
-        if math.isnan(stated):  # no bound is above it
-            raise ConfigurationError("nan given; it must be a number of at least 0", field="mechanism.epsilon")
-        observed = "the released labels of one cluster"
-        delta = getattr(mechanism, "delta", 0.0) if self.delta is None else self.delta
-        at: dict[str, Any] = {"trials": self.trials, "delta": delta, "confidence": self.confidence}
+        delta = self.delta or 0.0
         if isinstance(mechanism, MaskedCounts):
-            bound = audit_count(self._noisy_counts(mechanism, honest), **at)
-            observed = "one noisy count"
-        else:
-            if not isinstance(mechanism, AuditedMechanism):
-                data_sets = 2 * min(self.size, 2) * mechanism.num_classes * (mechanism.num_classes - 1)
-                mechanism = Sampler(mechanism, self._counting(data_sets * self.trials))
-            rng = np.random.default_rng([self.seed, self.size])
-            bound = measured_epsilon(mechanism, cluster_size=self.size, rng=rng, **at)
-        failed = ("epsilon",) if bound.epsilon_lower > stated else ()
-        verdict = {"verdict": "fail" if failed else "pass", "failed": failed, "threshold": 1 - self.confidence}
-        reason = f"an estimate needs resampling; this audit sees only {observed}"
-        record = {**asdict(bound), **verdict, "epsilon": stated, "conformance": {}, "no_interval": reason}
-        return with_caveat(record, caveats.of_bound(bound, stated))
+            draw = self._noisy_counts(mechanism, honest)
+            bound = audit_count(draw, trials=self.trials, delta=delta, confidence=self.confidence)
+            return judged(bound, mechanism.epsilon) | {"no_interval": _SEES_ONLY.format("one noisy count")}
+        bound, attack = self.attacked(Sampler(mechanism), delta)
+        reason = _SEES_ONLY.format("the released labels of one cluster")
+        return judged(bound, mechanism.epsilon) | {"attack": attack, "no_interval": reason}
+
+    def attacked(self, mechanism: AuditedMechanism, delta: float) -> tuple[LowerBound, str]:
+        """Returns the bound of an attack that is learned from the mechanism's rounds, and that attack in words."""
+        return learned_bound(
+            mechanism,
+            cluster_size=self.size,
+            trials=self.trials,
+            rng=np.random.default_rng([self.seed, self.size, 4]),
+            delta=delta,
+            confidence=self.confidence,
+            progress=self.progress,
+        )
 
     def _noisy_counts(self, mechanism: MaskedCounts, honest: int | None) -> Callable[[int, int], npt.NDArray[np.int64]]:
         """Returns a function that adds the noise of the honest members to a true count, as peers draw it."""
@@ -312,6 +313,14 @@ def _with_checks_of_peers(audit: audits.Audit, seen: PeerRounds) -> audits.Audit
     for name, p_value in peer_checks.p_values(seen).items():
         p_values[name] = min(p_value, p_values.get(name, 1.0))
     return replace(audit, conformance=replace(audit.conformance, p_values=p_values))
+
+
+def judged(bound: LowerBound, stated: float | None) -> dict[str, Any]:
+    """Returns the record of a lower bound. Its verdict is ``fail`` if the bound is above the ``stated`` epsilon."""
+    is_refuted = stated is not None and bound.epsilon_lower > stated
+    record: dict[str, Any] = asdict(bound) | {"epsilon": stated, "conformance": {}, "threshold": 1 - bound.confidence}
+    record |= {"verdict": "fail" if is_refuted else "pass", "failed": ["epsilon"] if is_refuted else []}
+    return with_caveat(record, None if stated is None else caveats.of_bound(bound, stated))
 
 
 def with_caveat(record: dict[str, Any], about_power: str | None) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from p2p_labeldp.accounting.planning import RosterPlan, roster_delta
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import FullCluster, roster_views, views
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.row import Row
+from p2p_labeldp.measuring.row import Row, is_resampling
 
 
 def guarantee(settings: MeasureSettings, size: int, flip: float, *, delta: float | None = None) -> Guarantee:
@@ -24,8 +24,9 @@ def guarantee(settings: MeasureSettings, size: int, flip: float, *, delta: float
 
 def completed(settings: MeasureSettings, row: Row) -> Row:
     """Returns the row with its ``colluder_epsilon``, which the saved rows of earlier versions lack."""
-    if row.colluder_epsilon is not None or row.flip_probability is None:
+    if row.colluder_epsilon is not None or not is_resampling(row):
         return row
+    assert row.flip_probability is not None
     epsilon = guarantee(settings, row.cluster_size, row.flip_probability, delta=row.delta).epsilon
     # Both values can be upper bounds, and the colluder's may be the tighter one. A larger bound holds as well.
     return msgspec.structs.replace(row, colluder_epsilon=max(epsilon, row.epsilon))

@@ -12,7 +12,7 @@ from p2p_labeldp.measuring.computing.settings import MeasureSettings
 _LONG_SECONDS = 30
 _SECONDS_A_LABEL = 1.6e-7  # in a plain round of resampling
 _SECONDS_A_STEP = 3e-5  # of umbrella sampling
-_SECONDS_A_TRIAL = 1e-3  # of another mechanism, which releases the labels of several data sets in each
+_SECONDS_A_TRIAL = 1e-3  # of a mechanism with ``release``, with its share of the search for an attack
 _SECONDS_A_ROW = 5e-4  # for the clusters and the models of one size
 _ROWS_OF_IMAGES = 60_000
 
@@ -29,7 +29,7 @@ def _audit_seconds(settings: MeasureSettings, size: int) -> float:
     if settings.has_peers:
         return settings.plan_at(size).seconds
     trials = settings.trials_at(size)
-    if not settings.resamples:
+    if settings.kind is not None:
         return _SECONDS_A_TRIAL * trials
     steps = settings.steps if settings.classes == 2 else 0
     return _SECONDS_A_LABEL * size * trials + _SECONDS_A_STEP * steps

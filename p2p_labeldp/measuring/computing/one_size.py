@@ -18,20 +18,20 @@ from p2p_labeldp import experiment
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import published_bounds, shuffle
 from p2p_labeldp.accounting.planning import roster_delta
-from p2p_labeldp.auditing.mechanism import AuditedMechanism as OwnMechanism
+from p2p_labeldp.auditing.audit import default_delta
 from p2p_labeldp.auditing.observations import Array
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.data.clustering import Clustered, Clustering, Ids
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.data.datasets.split import image_order
-from p2p_labeldp.engines.peer_source import NetworkSource, unwatched
+from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.experiment import shared_work
-from p2p_labeldp.measuring.computing import colluder, model_quality, suggested_run
+from p2p_labeldp.measuring.computing import colluder, model_quality, suggested_run, variant_audit
 from p2p_labeldp.measuring.computing.cluster_audit import ClusterAudit, silent
 from p2p_labeldp.measuring.computing.settings import MeasureSettings, planned_flip
 from p2p_labeldp.measuring.row import OF_MODELS, TOO_FEW_ROWS, Row
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
+from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.results import mechanism_guarantees
 
@@ -53,10 +53,11 @@ def measure(
     question.check_size(size)
     audit = _cluster_audit(question, size, lambda text: progress(f"size {size}: {text}"))
     with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
-        record = _of_resampling(question, audit, playing) if question.resamples else _of_stated(question, audit)
+        record = _audited(question, audit, playing)
     engine, peers, mechanism = question.measured
     record |= _of_models(question, size, record.get("flip_probability"), audit.progress)
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
+    record["least_p_value"] = min(record["conformance"].values(), default=None)
     record["small_clusters"] = audit.small_clusters
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
     record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
@@ -79,15 +80,6 @@ def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[s
     return colluder.completed(settings, renewed)
 
 
-def claimed_flip(question: MeasureSettings, size: int) -> float:
-    """Returns the planned flip probability, or the one that a user's mechanism states."""
-    planned = planned_flip(question.config, size, question.classes)
-    if question.code is None:
-        return planned
-    own = own_mechanism.load_flipping(question.code, flip_probability=planned)
-    return check_flip_probability(own.flip_probability)  # type: ignore[attr-defined]  # it flips
-
-
 def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str], None]) -> ClusterAudit:
     return ClusterAudit(
         size=size,
@@ -102,52 +94,54 @@ def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str
     )
 
 
-def _code_to_audit(
-    settings: MeasureSettings, size: int, flip: float, playing: Playing
-) -> NetworkSource | OwnMechanism | None:
-    """Returns the code that resamples: a user's, real peers, or None for the population engine."""
+def _audited(settings: MeasureSettings, audit: ClusterAudit, playing: Playing) -> dict[str, Any]:
+    """Returns the fields about epsilon."""
+    if settings.kind is not None:
+        return _of_stated(settings, audit)
+    flip = planned_flip(settings.config, audit.size, settings.classes)
     if settings.code is not None:
-        return own_mechanism.load_flipping(settings.code, flip_probability=flip)
-    if not settings.has_peers:
-        return None
-    return dataclasses.replace(settings.network(size, flip), playing=playing)
-
-
-def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Playing) -> dict[str, Any]:
-    size = audit.size
-    flip = claimed_flip(settings, size)
-    delta = roster_delta(size)
-    classes = settings.classes
-    pool = audit.pool
-    with_colluder = colluder.guarantee(settings, size, flip)
-    if classes == 2:
-        audited, record = audit.of_resampling(_code_to_audit(settings, size, flip, playing), flip)
-        record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)
-        record["shuffle_epsilon"] = shuffle.epsilon(cluster_size=pool or size, flip_probability=flip, delta=delta)
+        return _of_variant(settings, audit, flip)
+    if settings.classes == 2:
+        peers = dataclasses.replace(settings.network(audit.size, flip), playing=playing) if settings.has_peers else None
+        audited, record = audit.of_resampling(peers, flip)
     else:
-        audited, record = audit.of_classes(flip, classes)
+        audited, record = audit.of_classes(flip, settings.classes)
         record["steps"] = audit.steps  # a saved row is recognised by its settings
-    return record | {
-        "flip_probability": flip,
-        "delta": delta,
-        "local_epsilon": local_epsilon(flip, classes),
-        "mate_epsilon": with_colluder.epsilon,
-        "mate_delta": with_colluder.delta,
-        "counted": audited.trials,
-        "least_p_value": min(audited.conformance.p_values.values()),
-    }
+    return record | {"counted": audited.trials} | _other_epsilons_of_resampling(settings, audit, flip)
+
+
+def _other_epsilons_of_resampling(settings: MeasureSettings, audit: ClusterAudit, flip: float) -> dict[str, Any]:
+    size = audit.size
+    delta = roster_delta(size)
+    with_colluder = colluder.guarantee(settings, size, flip)
+    record = {"flip_probability": flip, "delta": delta, "local_epsilon": local_epsilon(flip, settings.classes)}
+    record |= {"mate_epsilon": with_colluder.epsilon, "mate_delta": with_colluder.delta}
+    if settings.classes == 2:
+        record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)
+        record["shuffle_epsilon"] = shuffle.epsilon(cluster_size=audit.pool or size, flip_probability=flip, delta=delta)
+    return record
+
+
+def _of_variant(settings: MeasureSettings, audit: ClusterAudit, planned: float) -> dict[str, Any]:
+    """Audits a class with ``sample``. The formulas of resampling say nothing about it unless it has passed as that."""
+    assert settings.code is not None
+    own = own_mechanism.load(settings.code, flip_probability=planned)
+    flip = getattr(own, "flip_probability", planned if settings.code.takes("flip_probability") else None)
+    record = variant_audit.audited(audit, own)
+    record |= {"flip_probability": flip, "local_epsilon": math.inf, "counted": audit.trials, "steps": audit.steps}
+    if record["epsilon"] is None:
+        record["epsilon"] = math.inf
+    if record["is_resampling"] and record["delta"] == default_delta(audit.size):
+        assert flip is not None
+        record |= _other_epsilons_of_resampling(settings, audit, flip)
+    return record
 
 
 def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]:
-    if settings.kind is None:
-        assert settings.code is not None
-        record = audit.of_stated(own_mechanism.load(settings.code))
-        local = math.inf
-    else:
-        mechanism = mechanism_guarantees.of_labels(settings.kind, settings.config.mechanism, 2)
-        local = mechanism_guarantees.of_clusters(mechanism, [audit.size])[0].local_epsilon
-        record = audit.of_stated(mechanism)
-    return record | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
+    assert settings.kind is not None
+    mechanism = mechanism_guarantees.of_labels(settings.kind, settings.config.mechanism, settings.classes)
+    local = mechanism_guarantees.of_clusters(mechanism, [audit.size])[0].local_epsilon
+    return audit.of_stated(mechanism) | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
 
 
 def _of_models(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:

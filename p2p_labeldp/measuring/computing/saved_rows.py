@@ -12,14 +12,15 @@ from pathlib import Path
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.config import config_hash
+from p2p_labeldp.config.saved_sweeps import MEASUREMENT
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.row import Row, from_line, to_line
 from p2p_labeldp.mechanisms import uniform_rr
 from p2p_labeldp.reports import plots
 from p2p_labeldp.series import row_file
 
-NAME = "measure.jsonl"
-TABLE = "measure.csv"
+NAME = MEASUREMENT.saved
+TABLE = MEASUREMENT.table
 FIGURE = "measure"
 OVERVIEW = "measure-overview"
 RESULTS = (TABLE, *(f"{FIGURE}.{ending}" for ending in plots.FORMATS))

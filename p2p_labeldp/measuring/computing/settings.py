@@ -27,7 +27,7 @@ from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.measuring.computing import peer_plan, suggested_run
 from p2p_labeldp.measuring.computing.cluster_audit import RELEASES
 from p2p_labeldp.measuring.row import Row
-from p2p_labeldp.mechanisms import resampling
+from p2p_labeldp.mechanisms import masked_counts, resampling
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.own_code.own_mechanism import Code
@@ -37,9 +37,11 @@ POPULATION = "population"
 TRIALS = 1_000_000
 _SMALL_SIZE = 64  # up to here, it takes all trials to notice that one round in 512 reports the true labels
 _AUDITED_LABELS = 32 * TRIALS  # of each larger size; the cost, and the power against a wrong flip rate, follow them
+_ATTACKED_LABELS = 128 * TRIALS  # the same for a user's class with ``sample``
 _JOINING_VERSIONS = ("0.15.0", __version__)  # earlier ones told rows apart that differ only by rounding errors
 _DIVIDING_VERSIONS = ("0.14.0", *_JOINING_VERSIONS)  # earlier ones left equal rows in one cluster, whatever its size
 _SAME_AUDITS = ("0.11.0", "0.12.0", "0.13.0", *_DIVIDING_VERSIONS)
+_LEARNING_VERSIONS = (__version__,)  # earlier ones attacked a user's mechanism as if it were resampling
 _LEAST_TRIALS = 20_000  # a fault that affects only a few rounds needs rounds, however many labels they have
 
 
@@ -50,9 +52,9 @@ class MeasureSettings:
     Args:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
             are ignored. With ``conditions.leaving``, this fraction of the audited cluster is missing from its pool.
-        trials: Number of audited rounds of a cluster. Default: ``TRIALS``, and for built-in resampling fewer above 64
-            members; with the engines ``virtual`` and ``processes``, as many clusters as an interval needs, in whole
-            rounds; for other mechanisms than resampling, 20,000.
+        trials: Number of audited rounds of a cluster. Default: ``TRIALS``, and fewer in large
+            clusters; with the engines ``virtual`` and ``processes``, as many clusters as an interval needs, in whole
+            rounds; for a mechanism with ``release``, 20,000.
         seed: Seed of all random choices.
         confidence: Confidence of each lower bound and interval.
         accuracy: Whether to measure the accuracy too.
@@ -82,8 +84,6 @@ class MeasureSettings:
     """A user's mechanism, with the text of its file for other processes."""
     kind: Kind | None = field(init=False, default=None, repr=False)
     """The mechanism, unless it is resampling or has ``sample``."""
-    resamples: bool = field(init=False, default=True, repr=False)
-    """Whether it is resampling or a user's variant of it. Any other mechanism gets only a lower bound."""
     classes: int = field(init=False, default=2, repr=False)
     """Number of classes of the data."""
     table_digest: str | None = field(init=False, default=None, repr=False)
@@ -114,15 +114,15 @@ class MeasureSettings:
         if self.kind is not None:
             mechanism = mechanism_guarantees.of_labels(self.kind, self.config.mechanism, classes)
             config_checks.check_method(self.config, classes, mechanism)
-            object.__setattr__(self, "resamples", False)
         elif self.code is not None:
             own = own_mechanism.load(self.code, flip_probability=0.25)
             config_checks.check_method(self.config, classes, own)
             if own.classes != classes:
                 raise ConfigurationError(
-                    f"{self.code} has {own.classes} classes; use the audit command", field="mechanism"
+                    f"{self.code} has {own.classes} classes, but the data have {classes}; measure it on data with"
+                    f" {own.classes} classes, or use the audit command",
+                    field="mechanism",
                 )
-            object.__setattr__(self, "resamples", own_mechanism.flips(own))
             if self.keeps_tolerated_loss and self.config.mechanism.target_epsilon is not None:
                 unused = f"{suggested_run.TOLERATED_LOSS} has no effect on a mechanism of your own; leave it out"
                 warn_caller([unused], UserWarning)
@@ -152,9 +152,9 @@ class MeasureSettings:
         engine = engine_table.named(self.engine)
         other = self.code or self.kind
         leaving = self.config.conditions.leaving
-        if classes != 2 and (other or engine.has_peers or leaving):
+        if classes != 2 and (self.kind == masked_counts.KIND or engine.has_peers or leaving):
             raise ConfigurationError(
-                f"the labels have {classes} classes; with peers, another mechanism or conditions.leaving, an audit"
+                f"the labels have {classes} classes; with peers, masked counts or conditions.leaving, an audit"
                 " needs exactly 2",
                 field="data.name" if self.table is None else "data.label",
             )
@@ -217,12 +217,16 @@ class MeasureSettings:
         """Returns how many clusters of this size are audited. Engines with a network round up to fill each round."""
         if self.has_peers:
             return self.plan_at(size).trials
-        if self.code or self.kind:  # a user's variant can have rare faults, which only many plain rounds find
-            return self.trials or (TRIALS if self.resamples else RELEASES)
+        if self.kind:
+            return self.trials or RELEASES
+        if self.code:  # its lower bound is all that is measured, and its faults can be rare
+            return self.trials or max(_LEAST_TRIALS, min(TRIALS, _ATTACKED_LABELS // size))
         return self.trials or (TRIALS if size <= _SMALL_SIZE else max(_LEAST_TRIALS, _AUDITED_LABELS // size))
 
     def accepts_audit_of(self, row: Row) -> bool:
         """Returns whether the version and the trials of a saved row are good enough for these settings."""
+        if self.code and row.version not in _LEARNING_VERSIONS:
+            return False
         # Version 0.10.0 computed the same from arrays, by default with ``TRIALS``. It checked less of real peers.
         if row.version not in _SAME_AUDITS and (row.version != "0.10.0" or self.has_peers):
             return False

@@ -34,6 +34,7 @@ class Band:
         runs: Number of these runs, if it is known.
         runs_without_model: Number of them that gave no model.
         runs_without_auc: Number of them that gave a model, but no AUC.
+        is_variant: Whether it is a user's mechanism to which the formulas of resampling do not apply.
     """
 
     cluster_size: int
@@ -59,6 +60,7 @@ class Band:
     runs: int = 0
     runs_without_model: int = 0
     runs_without_auc: int = 0
+    is_variant: bool = False
 
     @property
     def size_of_scores(self) -> int:
@@ -72,5 +74,5 @@ class Band:
 
     @property
     def resamples(self) -> bool:
-        """Whether the mechanism is resampling, or a user's variant of it."""
-        return self.flip_probability is not None
+        """Whether the mechanism is resampling, built in or in a user's class."""
+        return self.flip_probability is not None and not self.is_variant

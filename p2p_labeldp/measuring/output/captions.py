@@ -1,10 +1,11 @@
 """Says what ran in a measurement and what failed, in the words that the terminal and the figures share."""
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 
 from p2p_labeldp.measuring.computing import model_quality, peer_plan
 from p2p_labeldp.measuring.record import MeasureRecord
-from p2p_labeldp.measuring.row import Row
+from p2p_labeldp.measuring.row import Row, is_resampling
 from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.results.leading_score import Score
 
@@ -23,6 +24,23 @@ def sizes_by_text(rows: Sequence[Row], text_of: Callable[[Row], str | None]) -> 
 def sentence(clause: str) -> str:
     """Makes a sentence of a clause."""
     return f"{clause[0].upper()}{clause[1:]}."
+
+
+def are_resampling(rows: Sequence[Row]) -> bool:
+    """Returns whether the formulas of resampling apply at every size."""
+    return all(map(is_resampling, rows))
+
+
+def states_nothing(rows: Sequence[Row]) -> bool:
+    """Returns whether the rows are those of a user's mechanism that claims no epsilon."""
+    return all(row.claim and math.isinf(row.epsilon) and not is_resampling(row) for row in rows)
+
+
+def about_claim(rows: Sequence[Row]) -> str:
+    """Returns a clause on the epsilon of a user's mechanism."""
+    if states_nothing(rows):
+        return "the mechanism states no epsilon"
+    return f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
 
 
 def name_of_calculated(rows: Sequence[Row]) -> str:

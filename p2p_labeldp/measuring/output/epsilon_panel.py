@@ -16,6 +16,7 @@ _PAPER = "tab:brown"
 _TITLE = "Privacy: lower ε is better"
 _SIZE = "cluster size s"
 _AT_LEAST = "measured lower bound"
+_ATTACKED = "measured lower bound: the true ε is at least this"
 _EPSILON = "ε of one label"
 _LOCAL = "against the learner and a malicious member (local ε)"
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
@@ -23,6 +24,9 @@ _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "
 
 def draw_simple(axis: Any, bands: Sequence[Band], *, stated: str, measured: str) -> None:
     """Draws the exact, the local and the measured epsilon. A size without an estimate shows its lower bound instead."""
+    if any(band.is_variant for band in bands):
+        _draw_variant(axis, bands, stated, measured)
+        return
     _draw_line(axis, bands, lambda band: band.exact, "-", color=_colour(bands), linewidth=2, label=stated)
     if any(band.resamples for band in bands) and not _has_failed(bands):
         _draw_line(axis, bands, lambda band: band.local, "--", color=plots.LOCAL, label=_LOCAL)
@@ -38,6 +42,9 @@ def draw_simple(axis: Any, bands: Sequence[Band], *, stated: str, measured: str)
 
 def draw_detailed(axis: Any, bands: Sequence[Band], *, stated: str, measured: str) -> None:
     """Also draws the epsilon with one colluder, that of a shuffler, the paper's rate, and all lower bounds."""
+    if any(band.is_variant for band in bands):
+        _draw_variant(axis, bands, stated, measured)
+        return
     if finite := [band for band in bands if math.isfinite(band.exact)]:
         _draw_all_epsilons(axis, finite, stated, measured)
     else:
@@ -58,6 +65,18 @@ def draw_flips(axis: Any, bands: Sequence[Band]) -> None:
     _draw_line(axis, bands, lambda band: band.flip_probability, "o-", color="tab:purple", markersize=4)
     axis.set(title="Noise", ylabel="flip probability", ylim=(0, None))
     size_axes.label_sizes(axis, bands, [band.cluster_size for band in bands], _SIZE, most=5)
+
+
+def _draw_variant(axis: Any, bands: Sequence[Band], stated: str, measured: str) -> None:
+    """Draws a user's mechanism. Its lower bound is the main line, because that is all that is known of its epsilon."""
+    style: Any = {"color": "black", "linewidth": 2, "markerfacecolor": "white"}
+    _draw_line(axis, bands, lambda band: band.measured, "^-", label=_ATTACKED, **style)
+    if claimed := [band for band in bands if math.isfinite(band.exact)]:
+        _draw_line(axis, claimed, lambda band: band.exact, "--", color=plots.BAND, label=stated)
+    if estimated := [band for band in bands if band.estimate]:
+        _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
+    _finish(axis, bands)
+    axis.set_ylim(0, 1.1 * axis.get_ylim()[1])
 
 
 def _draw_all_epsilons(axis: Any, bands: Sequence[Band], stated: str, measured: str) -> None:

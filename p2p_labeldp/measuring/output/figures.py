@@ -9,7 +9,7 @@ from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.output import captions, figure_layout, scores
 from p2p_labeldp.measuring.output.bands import Band, Estimate
 from p2p_labeldp.measuring.record import MeasureRecord
-from p2p_labeldp.measuring.row import Row
+from p2p_labeldp.measuring.row import Row, is_resampling
 from p2p_labeldp.mechanisms import uniform_rr
 from p2p_labeldp.reports.measurements import percent
 from p2p_labeldp.series.data_names import data_name
@@ -85,6 +85,7 @@ def band(row: Row) -> Band:
         runs=model_quality.ACCURACY_ROUNDS,
         runs_without_model=row.runs_without_model or 0,
         runs_without_auc=row.runs_without_auc or 0,
+        is_variant=bool(row.claim) and not is_resampling(row),
     )
 
 
@@ -99,8 +100,9 @@ def _estimate(low: float | None, middle: float | None, high: float | None) -> Es
 def _name_of_line(rows: Sequence[Row]) -> str:
     """Returns the name of the line of calculated epsilons."""
     first = rows[0]
-    if first.flip_probability is None:
-        return f"{'claimed, not proved' if first.claim else 'stated'}, at δ = {first.delta:g}"
+    if not captions.are_resampling(rows):
+        at_delta = f", at δ = {first.delta:g}" if len({row.delta for row in rows}) == 1 else ""
+        return f"{'claimed, not proved' if first.claim else 'stated'}{at_delta}"
     if first.claim:
         return "against the learner alone, claimed, not proved"
     return f"against the learner alone, {'upper bound' if first.classes > 2 else 'exact'}"
@@ -122,7 +124,7 @@ def _title(rows: Sequence[Row], subject: str) -> str:
 
 def _failures(rows: Sequence[Row]) -> list[str]:
     failed = [f"FAILED {failure}" for failure in captions.failures(rows)]
-    unclear = [row for row in rows if row.caveat]
+    unclear = [] if captions.states_nothing(rows) else [row for row in rows if row.caveat]
     return [*failed, f"The audit is unclear at {captions.sizes(unclear)}."] if unclear else failed
 
 

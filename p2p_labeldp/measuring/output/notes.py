@@ -5,8 +5,9 @@ from collections.abc import Iterator, Sequence
 from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS, MOST_IF_MALICIOUS
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.measuring.computing import model_quality
+from p2p_labeldp.measuring.computing.variant_audit import NOT_RESAMPLING
 from p2p_labeldp.measuring.output import captions, scores, size_choice
-from p2p_labeldp.measuring.row import Row, has_too_few_rows
+from p2p_labeldp.measuring.row import Row, has_too_few_rows, is_resampling
 from p2p_labeldp.reports import measurements
 
 _FEW_LOST_CLUSTERS = 0.05
@@ -30,8 +31,10 @@ def in_full(rows: Sequence[Row]) -> Iterator[str]:
     yield from captions.what_ran(rows)
     yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
     if rows[0].claim:
-        yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
-    if rows[0].flip_probability is not None:
+        yield captions.about_claim(rows)
+    if not captions.are_resampling(rows):
+        yield from (f"{where}: attack: {text}" for text, where in captions.sizes_by_text(rows, lambda row: row.attack))
+    else:
         if rows[0].classes == 2:
             yield "paper: the paper's rate (flip x size)^(-1/2), no guarantee; inf where it states none"
         yield "epsilon is that of one label; a colluder follows the protocol; against a malicious member, use 'local'"
@@ -64,7 +67,7 @@ def about_clusters(row: Row) -> str | None:
     """Returns a finding if the scores come from a single cluster, or from much larger ones."""
     median = row.accuracy_cluster_size or 0
     if row.single_cluster_runs:
-        effect = "" if row.flip_probability is None else ", whose reported labels are independent of the features"
+        effect = ", whose reported labels are independent of the features" if is_resampling(row) else ""
         return f"{row.single_cluster_runs} of the {model_quality.ACCURACY_ROUNDS} runs had a single cluster{effect}"
     if median > _MOST_OF_EQUAL_PARTS * row.cluster_size:
         return "the rows could not be divided further, because too many are equal"
@@ -98,7 +101,8 @@ def missing_figures(rows: Sequence[Row], *, brief: bool = False) -> Iterator[str
 
     With ``brief``, it leaves out what the table shows: that the rows are too few, or that there are only bounds.
     """
-    if not (brief and rows[0].classes > 2):
+    has_only_bounds = rows[0].classes > 2 or all(row.no_interval == NOT_RESAMPLING for row in rows)
+    if not (brief and has_only_bounds):
         for reason, where in captions.sizes_by_text(rows, lambda row: row.no_interval):
             yield f"{where}: no interval: {reason}"
     to_explain = [row for row in rows if not row.runs_without_model and not (brief and has_too_few_rows(row))]

@@ -24,13 +24,13 @@ _NOT_VALID = "Do not rely on the epsilon below: it holds only for code that pass
 _NARROW = 0.1  # an interval of this width is narrow enough even for an epsilon near 0
 
 
-def sections(rows: Sequence[Row], *, resamples: bool, data: str = "", more: str = "") -> list[TextSection]:
+def sections(rows: Sequence[Row], *, data: str = "", more: str = "") -> list[TextSection]:
     """Returns the usual answer: the main table with its meaning, and the verdict.
 
     ``data`` names the rows behind the accuracy, and ``more`` is a sentence on how to get the other figures.
     """
     privacy = " ".join([*_about_epsilon(rows), more]).strip()
-    figures: list[Part] = [privacy, printed_tables.main_table(rows, resamples=resamples)]
+    figures: list[Part] = [privacy, printed_tables.main_table(rows)]
     if about_models := " ".join(_about_models(rows, data)):
         figures.append(about_models)
     if remarks := [*notes.lost_clusters(rows), *notes.about_real_rounds(rows)]:
@@ -38,9 +38,9 @@ def sections(rows: Sequence[Row], *, resamples: bool, data: str = "", more: str 
     return with_verdict(rows, [TextSection("Privacy", figures)])
 
 
-def in_full(rows: Sequence[Row], *, resamples: bool, verbose: bool = False) -> list[TextSection]:
+def in_full(rows: Sequence[Row], *, verbose: bool = False) -> list[TextSection]:
     """Returns a section for each table of ``printed_tables.all_tables``, and one for all notes."""
-    tables = printed_tables.all_tables(rows, resamples=resamples, verbose=verbose)
+    tables = printed_tables.all_tables(rows, verbose=verbose)
     remarks = layout.Bullets(list(notes.in_full(rows)))
     return [*(TextSection("", [table]) for table in tables), TextSection("", [remarks])]
 
@@ -48,13 +48,13 @@ def in_full(rows: Sequence[Row], *, resamples: bool, verbose: bool = False) -> l
 def for_notebook(record: MeasureRecord) -> str:
     """Returns the usual answer as HTML, with the methods that show more."""
     methods = "plot() draws epsilon, and figure() the whole result. frame() has all columns, and print() all notes."
-    answer = sections(record.rows, resamples=_resamples(record), data=record.data)
+    answer = sections(record.rows, data=record.data)
     return html_of([*answer, TextSection("Next", [" ".join([*captions.about_fixed_epsilon(record), methods])])])
 
 
 def for_python(record: MeasureRecord) -> str:
     """Returns ``text``, with what the rows do not say."""
-    lines = [text(record.rows, resamples=_resamples(record))]
+    lines = [text(record.rows)]
     if record.data and any(row.accuracy for row in record.rows):
         lines.append(f"- the models were trained on {record.data}")
     if sentences := captions.about_fixed_epsilon(record):
@@ -62,16 +62,12 @@ def for_python(record: MeasureRecord) -> str:
     return "\n".join(lines)
 
 
-def _resamples(record: MeasureRecord) -> bool:
-    return record.rows[0].flip_probability is not None
-
-
-def text(rows: Sequence[Row], *, resamples: bool) -> str:
+def text(rows: Sequence[Row]) -> str:
     """Returns any failure, and then all tables and notes."""
     findings = [f"Failed {failure}." for failure in captions.failures(rows)]
     findings += [f"No model {finding}." for finding in captions.missing_models(rows)]
     failures = [TextSection("", [finding]) for finding in findings]
-    return layout.as_text([*failures, *in_full(rows, resamples=resamples)])
+    return layout.as_text([*failures, *in_full(rows)])
 
 
 def with_verdict(rows: Sequence[Row], figures: Sequence[TextSection]) -> list[TextSection]:
@@ -89,9 +85,13 @@ def with_verdict(rows: Sequence[Row], figures: Sequence[TextSection]) -> list[Te
 def verdict(rows: Sequence[Row]) -> TextSection:
     """Returns the section that says whether the measurement agrees with the calculated epsilon."""
     failures = [Marked(Tone.BAD, "Failed", f"{failure}.") for failure in captions.failures(rows)]
-    parts: list[Part] = [*failures, _NOT_VALID] if failures else [*_agreement(rows)]
+    parts: list[Part] = [*failures] if failures else [*_agreement(rows)]
+    if failures and captions.are_resampling(rows):
+        parts.append(_NOT_VALID)
     parts.append(" ".join(_basis(rows)))
-    parts += (layout.warning(f"{finding}.") for finding in notes.contradictions(rows))
+    # Each finding names its attack in several lines, so only the worst is shown. The table has the others.
+    refuted = sorted(filter(notes.contradiction, rows), key=lambda row: row.epsilon - row.epsilon_lower)
+    parts += (layout.warning(f"{finding}.") for finding in notes.contradictions(refuted[:1]))
     if missing := list(notes.missing_figures(rows, brief=True)):
         parts.append(layout.Bullets(missing))
     if warning := notes.unconverged(rows):
@@ -114,7 +114,9 @@ def _about_epsilon(rows: Sequence[Row]) -> Iterator[str]:
     """Yields sentences that say what the epsilons mean, and under which conditions they hold."""
     first = rows[0]
     if first.claim:
-        yield f"The mechanism's epsilon is {first.claim}; a lower bound can only refute it."
+        yield captions.sentence(captions.about_claim(rows))
+        if not captions.are_resampling(rows):
+            yield "The best attack found gives the lower bound, and the true epsilon can be larger."
         return
     if first.flip_probability is None:
         yield "The mechanism's stated epsilon, and the lower bound that an attack reaches."

@@ -101,15 +101,15 @@ def _about_models(rows: Sequence[Row]) -> list[SizeColumn]:
     return [*columns, _MODELS] if any(row.runs_without_model for row in rows) else columns
 
 
-def main_table(rows: Sequence[Row], *, resamples: bool) -> TextTable:
+def main_table(rows: Sequence[Row]) -> TextTable:
     """Returns the table of the usual answer. It must fit into a terminal of 80 columns."""
-    return _table(rows, _main_columns(rows, resamples=resamples))
+    return _table(rows, _main_columns(rows))
 
 
-def _main_columns(rows: Sequence[Row], *, resamples: bool) -> list[SizeColumn]:
+def _main_columns(rows: Sequence[Row]) -> list[SizeColumn]:
     has_leavers = rows[0].tolerated_loss is not None
-    if not resamples:
-        epsilons = [_STATED, _AT_LEAST]
+    if not captions.are_resampling(rows):
+        epsilons = _stated_and_attacked(rows)
     elif rows[0].classes > 2:
         epsilons = [_AT_MOST, _AT_LEAST]
     elif all(row.epsilon_measured is None for row in rows):
@@ -126,6 +126,12 @@ def _main_columns(rows: Sequence[Row], *, resamples: bool) -> list[SizeColumn]:
     return [*columns, *_about_models(rows)]
 
 
+def _stated_and_attacked(rows: Sequence[Row]) -> list[SizeColumn]:
+    """Returns the epsilons of another mechanism than resampling, as far as it has them."""
+    columns = [_AT_LEAST] if captions.states_nothing(rows) else [_STATED, _AT_LEAST]
+    return [*columns, _estimate(rows)] if any(row.epsilon_measured is not None for row in rows) else columns
+
+
 def has_local_column(rows: Sequence[Row]) -> bool:
     """Returns whether the local epsilon depends on the size, and the main table has room for it."""
     has_room = rows[0].tolerated_loss is None
@@ -138,10 +144,10 @@ def can_trust_flips(rows: Sequence[Row]) -> bool:
     return rows[0].flip_probability is not None and not is_doubtful
 
 
-def one_line(row: Row, *, resamples: bool) -> str:
+def one_line(row: Row) -> str:
     """Returns the main figures of a size that has just been finished."""
     left_out = (_interval([row]).heading, _REAL_SIZE.heading)
-    columns = [column for column in _main_columns([row], resamples=resamples) if column.heading not in left_out]
+    columns = [column for column in _main_columns([row]) if column.heading not in left_out]
     cells = {column.heading: column.cell(row) for column in columns}
     if row.accuracy is not None:
         cells[_score([row]).heading] += f" at {scores.real_size(row)}"
@@ -149,15 +155,16 @@ def one_line(row: Row, *, resamples: bool) -> str:
     return f"{size} {'FAILED' if row.verdict == 'fail' else 'done'}: {', '.join(figures)}"
 
 
-def all_tables(rows: Sequence[Row], *, resamples: bool, verbose: bool) -> list[TextTable]:
-    """Returns the tables of Python, or those of ``--verbose``. Only a mechanism that ``resamples`` has an estimate.
+def all_tables(rows: Sequence[Row], *, verbose: bool) -> list[TextTable]:
+    """Returns the tables of Python, or those of ``--verbose``.
 
     Only ``verbose`` adds the colluder's epsilon at its larger delta. It can be smaller than that of the learner alone,
     so it gets a table of its own.
     """
+    resamples = captions.are_resampling(rows)
     # Each score has a table of its own, and in a terminal the first table has no room for it.
     about_models = [] if verbose else _about_models(rows)
-    layouts = [[*_sizes(rows), *_audit_columns(rows, resamples=resamples), *about_models]]
+    layouts = [[*_sizes(rows), *_audit_columns(rows), *about_models]]
     if resamples:
         layouts.append(_adversary_columns(rows))
     if verbose and resamples:
@@ -166,12 +173,13 @@ def all_tables(rows: Sequence[Row], *, resamples: bool, verbose: bool) -> list[T
     return tables + [_table_of_score(rows, score) for score in scores.measured(rows) if scores.fullest(rows, score)]
 
 
-def _audit_columns(rows: Sequence[Row], *, resamples: bool) -> list[SizeColumn]:
+def _audit_columns(rows: Sequence[Row]) -> list[SizeColumn]:
+    if not captions.are_resampling(rows):
+        flip = [] if rows[0].flip_probability is None else [_FLIP]
+        return [*flip, _DELTA, *_stated_and_attacked(rows), _VERDICT]
     if rows[0].classes > 2:
         return [_FLIP, _DELTA, _AT_MOST, _AT_LEAST, _CONFORMS]
-    if resamples:
-        return [_FLIP, _DELTA, _estimate(rows), _interval(rows), _exact(rows), _AT_LEAST, _CONFORMS]
-    return [_DELTA, _STATED, _AT_LEAST, _VERDICT]
+    return [_FLIP, _DELTA, _estimate(rows), _interval(rows), _exact(rows), _AT_LEAST, _CONFORMS]
 
 
 def _adversary_columns(rows: Sequence[Row]) -> list[SizeColumn]:

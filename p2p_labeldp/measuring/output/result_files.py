@@ -8,24 +8,26 @@ from typing import Any
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.measuring.computing.saved_rows import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.output import figures
-from p2p_labeldp.measuring.row import Row, plain
+from p2p_labeldp.measuring.output import figures, settings_file
+from p2p_labeldp.measuring.row import Row, columns
 from p2p_labeldp.reports import plots
-from p2p_labeldp.results import output_files
+from p2p_labeldp.results import json_text, output_files
 from p2p_labeldp.user_io.wording import counted, printable
 
 _SETTINGS = ("cluster_size", "flip_probability", "engine", "adversary", "claim", "config_hash", "seed", "trials")
 """The columns that tell the rows of two measurements apart. ``claim`` names a user's mechanism, but not its code."""
 
 
-def write(rows: Sequence[Row], directory: Path, settings: MeasureSettings | None = None) -> bool:
-    """Writes ``measure.csv`` and the figures, each completely or not at all. Returns whether the figures were drawn.
+def write(rows: Sequence[Row], directory: Path, settings: MeasureSettings | None = None, *, command: str = "") -> bool:
+    """Writes the table, the settings and the figures, each completely or not at all. Returns whether these were drawn.
 
     It warns if they were not, or if it replaces the results of another measurement.
     """
-    records = [plain(row) for row in rows]
+    records = [dict(json_text.plain(columns(row))) for row in rows]
     replaced = _replaced_records(directory / TABLE, records)
     output_files.write_csv(directory / TABLE, records)
+    if settings is not None:
+        settings_file.write(directory, rows, settings, command)
     if replaced:
         warn_caller([_about_replacing(replaced, records)], UserWarning)
     remedy = "so those in the directory may be old. The rows are saved: repeat the measurement to draw them"

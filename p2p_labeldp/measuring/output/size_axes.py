@@ -34,8 +34,12 @@ def label_sizes(axis: Any, bands: Sequence[Band], sizes: Sequence[int], name: st
 
 
 def label_deltas(axis: Any, bands: Sequence[Band]) -> None:
-    """Adds a second axis above the panel, on which the delta of each size is read. Only resampling needs it."""
-    deltas = {band.cluster_size: band.delta for band in bands if band.resamples and band.delta}
+    """Adds a second axis above the panel, on which the delta of each size is read. A fixed delta needs none."""
+    deltas = {
+        band.cluster_size: band.delta
+        for band in bands
+        if band.delta and (band.resamples or math.isclose(band.delta, band.cluster_size**-2))
+    }
     if not deltas:
         return
     ticks = _spaced(deltas, _MOST_DELTAS, axis)

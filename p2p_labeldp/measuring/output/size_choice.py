@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from p2p_labeldp.measuring.output import captions, scores
 from p2p_labeldp.measuring.output.scores import Mean, mean_of, real_size
-from p2p_labeldp.measuring.row import Row
+from p2p_labeldp.measuring.row import Row, is_resampling
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.series.confidence_interval import half_width
@@ -39,7 +39,7 @@ def choose(rows: Sequence[Row]) -> tuple[Row, str]:
 
 
 def _is_useful(row: Row, score: Score) -> bool:
-    has_guessed = row.single_cluster_runs and row.flip_probability is not None  # other mechanisms can use one cluster
+    has_guessed = row.single_cluster_runs and is_resampling(row)  # other mechanisms can use one cluster
     mean = mean_of(row, score)
     return not has_guessed and (mean.low or 0) > (mean.without_knowledge or 0)
 

@@ -1,10 +1,5 @@
-"""Writes ``sweep-settings.txt``, which tells a person what was run in a directory.
+"""Writes ``sweep-settings.txt``, which tells a person what was run in a directory."""
 
-It has a paragraph for each sweep whose runs are saved there, the latest first. It holds only settings, as the
-``config.json`` of a run does, and nothing that was computed from a table.
-"""
-
-import json
 from pathlib import Path
 from typing import Any
 
@@ -13,14 +8,13 @@ from p2p_labeldp.common_settings import CLUSTERS, EPSILON
 from p2p_labeldp.config.grid import Grid
 from p2p_labeldp.config.origins import KEYS, changed, value_of
 from p2p_labeldp.config.saved_sweeps import SAVED, SETTINGS, TABLE
-from p2p_labeldp.results import output_files
+from p2p_labeldp.series import settings_text
 from p2p_labeldp.sweeping.computing.plan import SweepPlan
 from p2p_labeldp.sweeping.record import NOT_PRIVATE
 from p2p_labeldp.user_io.wording import printable
 
-_TITLE = "The settings of a sweep"
 _HEADING = f"""\
-{_TITLE}
+The settings of a sweep
 {NOT_PRIVATE}
 Do not share {SAVED} if the labels are your own, because others could test guesses of them with its digests.
 The first paragraph below is the sweep of {TABLE} and the figure. Further ones are earlier sweeps, whose runs
@@ -38,14 +32,10 @@ def description(plan: SweepPlan, command: str) -> str:
         f"version  {__version__}",
         f"engine   {plan.engine}",
         f"seeds    {' to '.join(map(str, seeds))}",
-        *(f"varied   {key} = {_written(values)}" for key, values in grid.varied.items()),
-        *(f"fixed    {key} = {_written(value)}" for key, value in _fixed_settings(grid).items()),
+        *(f"varied   {key} = {settings_text.written(values)}" for key, values in grid.varied.items()),
+        *(f"fixed    {key} = {settings_text.written(value)}" for key, value in _fixed_settings(grid).items()),
     ]
     return "\n".join(map(printable, lines))
-
-
-def _written(value: Any) -> str:
-    return json.dumps(value, ensure_ascii=False)
 
 
 def _fixed_settings(grid: Grid) -> dict[str, Any]:
@@ -63,11 +53,4 @@ def _fixed_settings(grid: Grid) -> dict[str, Any]:
 
 def write(directory: Path, paragraph: str) -> bool:
     """Makes this paragraph the first. Returns False, and changes nothing, if a user's own file has that name."""
-    file = directory / SETTINGS
-    text = file.read_text(encoding="utf-8-sig", errors="replace") if file.exists() else _TITLE
-    if not text.startswith(_TITLE):
-        return False
-    _, *earlier = text.strip().split("\n\n")
-    paragraphs = dict.fromkeys([_HEADING, paragraph, *earlier])
-    output_files.write(file, "\n\n".join(paragraphs) + "\n")
-    return True
+    return settings_text.write(directory / SETTINGS, _HEADING, paragraph)

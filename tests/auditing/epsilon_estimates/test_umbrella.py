@@ -155,8 +155,9 @@ def test_an_event_that_the_chains_do_not_reach_gives_no_interval():
 def test_an_upper_end_below_the_lower_bound_gives_no_interval():
     class Evasive(Correct):
         def sample(self, labels, rng):
-            return labels if isinstance(rng, np.random.Generator) else super().sample(labels, rng)
+            is_replayed = not isinstance(rng, np.random.Generator)
+            return super().sample(labels ^ (rng.random(labels.shape) < 0.3 * is_replayed), rng)
 
-    found = p2p_labeldp.audit(cluster_size=8, mechanism=Evasive(), trials=2000, steps=20_000)
+    found = p2p_labeldp.audit(cluster_size=8, mechanism=Evasive(), trials=20_000, steps=20_000)
     assert (found.epsilon_measured, found.epsilon_measured_high) == (None, None)
     assert found.no_interval.startswith("plain rounds prove a larger epsilon")

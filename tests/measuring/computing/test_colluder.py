@@ -28,9 +28,7 @@ def row_of(size, flip, data="breast-cancer", leaving=0.0):
 @example(size=3, flip=0.1, other={"data": "iris"})
 def test_no_printed_table_gives_more_adversaries_a_smaller_epsilon(size, flip, other):
     rows = [row_of(size, flip, **other)]
-    sections = printed_answer.sections(rows, resamples=True) + printed_answer.in_full(
-        rows, resamples=True, verbose=True
-    )
+    sections = printed_answer.sections(rows) + printed_answer.in_full(rows, verbose=True)
     compared = []
     for table in (part for section in sections for part in section.parts if isinstance(part, TextTable)):
         cells = zip(table.headings, table.rows[0], strict=True)
@@ -47,8 +45,8 @@ def test_no_printed_table_gives_more_adversaries_a_smaller_epsilon(size, flip, o
 def test_the_pair_at_the_larger_delta_keeps_its_keys_and_is_only_in_the_verbose_tables():
     row = row_of(100, 0.1)
     assert row.mate_epsilon < row.epsilon < row.colluder_epsilon == pytest.approx(2.1861, abs=1e-4)
-    assert "larger delta" not in printed_answer.text([row], resamples=True)
-    assert "larger delta" in str(printed_answer.in_full([row], resamples=True, verbose=True))
+    assert "larger delta" not in printed_answer.text([row])
+    assert "larger delta" in str(printed_answer.in_full([row], verbose=True))
 
 
 @pytest.mark.slow

@@ -144,7 +144,7 @@ def test_impossible_measurements_are_refused_when_created(overrides, rest, field
 def test_a_missing_accuracy_comes_with_its_reason(setting, reason):
     row = measure(asked(FIXED, setting, trials=100), 8)
     assert row.accuracy is None
-    assert f"size 8: no accuracy: {reason}" in printed_answer.text([row], resamples=True)
+    assert f"size 8: no accuracy: {reason}" in printed_answer.text([row])
 
 
 @pytest.mark.medium

@@ -25,10 +25,10 @@ def settings(data="breast-cancer", **rest):
     [
         ({}, [1_000_000, 250_000, 31_250, 20_000]),
         ({"trials": 1_000_000}, [1_000_000] * 4),
-        ({"mechanism": planted_faults.SometimesTrue}, [1_000_000] * 4),
+        ({"mechanism": planted_faults.SometimesTrue}, [1_000_000, 1_000_000, 125_000, 31_250]),
     ],
 )
-def test_only_the_default_trials_of_built_in_resampling_fall(given, expected):
+def test_only_the_default_trials_fall_with_the_size(given, expected):
     assert list(map(settings(**given).trials_at, (64, 128, 1024, 4096))) == expected
 
 
