@@ -168,6 +168,7 @@ def test_the_seed_has_two_names(call):
         (simulated, {"peers": 500}, "peers: 500 given; 2 to 72"),
         (measured, {"flip": 0.1, "epsilon": 1.0}, "flip: given together with epsilon"),
         (measured, {"flip": 0.1, "settings": {FLIP.key: 0.2}}, "flip: 0.1 given, but settings"),
+        (measured, {"flip_probability": 0.1, "settings": {FLIP.key: 0.2}}, "flip_probability: 0.1 given, but settings"),
         (measured, {"sizes": [16]}, r"cluster_size: \[8\] given, but sizes is \[16\]"),
         (released, {"flip": 0.1, "epsilon": 1.0}, "flip: given together with epsilon"),
         (released, {"flip": 0.1, "mechanism": "uniform_rr"}, "flip: 0.1 given, but only resampling"),
@@ -177,11 +178,6 @@ def test_the_seed_has_two_names(call):
 def test_settings_that_contradict_each_other_are_refused(call, arguments, message):
     with pytest.raises(ConfigurationError, match=f"^{message}"):
         call(**arguments)
-
-
-def test_two_released_spellings_still_only_warn():
-    with pytest.warns(UserWarning, match="mechanism.flip_probability=0.3 has no effect, because flip_probability=0.2"):
-        assert measured(flip_probability=0.2, settings={FLIP.key: 0.3})["flip_probability"] == 0.2
 
 
 def test_lost_messages_choose_an_engine_that_has_messages():

@@ -108,26 +108,19 @@ def test_the_default_never_replaces_a_smaller_epsilon_of_the_users_file():
     assert simulate(data=file, epsilon=1.0).epsilon > 0.9
 
 
-def test_the_default_never_replaces_a_flip_probability_that_protects_better():
-    file = own_file("[mechanism]\nflip_probability = 0.5")
-    assert flips_of(simulate(data=file)) == {0.5}
-    with pytest.warns(UserWarning, match="flip_probability of the file has no effect"):  # it releases nothing
+@pytest.mark.parametrize("flip", [0.001, 0.5])
+def test_the_default_never_replaces_the_flip_probability_of_the_users_file(flip):
+    file = own_file(f"[mechanism]\nflip_probability = {flip}")
+    assert flips_of(simulate(data=file)) == {flip}
+    with pytest.raises(ConfigurationError, match="flip_probability"):
         compare(data=file, trials=2)
 
 
-@pytest.mark.parametrize("line", ["target_epsilon = 3.0", "flip_probability = 0.001"])
-def test_the_default_still_replaces_a_weaker_protection(line):
-    with pytest.warns(UserWarning, match="of the file has no effect, because .*epsilon.* also by its default"):
-        assert 0.9 < simulate(data=own_file(f"[mechanism]\n{line}")).epsilon <= 1
-
-
-def test_the_default_warns_when_it_replaces_a_bundled_flip_probability():
+def test_only_a_given_epsilon_replaces_a_bundled_flip_probability():
     few = {"data": "cluster-sizes", "settings": {"data.peers": 60}, "clusters": 2}
-    with pytest.warns(UserWarning, match=r"flip_probability of the file has no effect, .* flip=0\.1$"):
-        assert flips_of(simulate(**few)) != {0.1}
     with warnings.catch_warnings(action="error"):
-        assert flips_of(simulate(**few, flip=0.1)) == {0.1}
-        simulate(**few, epsilon=1.0)
+        assert flips_of(simulate(**few)) == {0.1}
+        assert 0.1 not in flips_of(simulate(**few, epsilon=1.0))
 
 
 def test_a_cluster_size_keeps_the_minimum_of_a_file_as_the_command_does(capsys):

@@ -148,7 +148,7 @@ def test_the_tools_are_right_for_a_real_round(tmp_path, own_state):
     results = []
 
     async def play():
-        arguments = {"epsilon": 20.0, "peers": 8, "clusters": 2, "settings": settings, "out": tmp_path / "run"}
+        arguments = {"peers": 8, "clusters": 2, "settings": settings, "out": tmp_path / "run"}
         async with open_round(ages, **arguments, **common) as learner:
             own = {"learner": learner.address, "max_epsilon": 20.0, "max_local_epsilon": 20.0, "minimum_size": 3}
             peers = [take_part(ages[i], labels[i], key=tmp_path / f"{i}.key", **own, **common) for i in range(8)]

@@ -53,13 +53,11 @@ def said(call):
         ("plan", {**CLUSTER, "epsilon": 1.0, "colluder_epsilon": 0.5}, ["colluder_epsilon"]),
         ("plan", {**CLUSTER, "epsilon": 1.0, "colluder_epsilon": 0.5, "colluders": 1}, []),
         ("simulate", {"data": "iris", "classes": ["setosa", "virginica"]}, ["classes"]),
-        ("simulate", {**OWN, "settings": {"data.name": "iris"}}, ["data.name"]),
         ("simulate", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),
         ("simulate", {**OWN, "mechanism": "none", "seed": 0, "epsilon": 1.0}, ["epsilon", NO_PRIVACY]),
         ("simulate", {**OWN, "mechanism": "none", "seed": 0}, [NO_PRIVACY]),
         ("simulate", {**OWN, "mechanism": "masked_counts", "tolerated_loss": 0.1}, []),
         ("compare", {"data": "iris", "classes": ["a", "b"], "trials": 2}, ["classes"]),
-        ("measure", {**OWN, **QUICK, "sizes": 8, "settings": {"data.csv": "other.csv"}}, ["data.csv"]),
         ("measure", {**OWN, "sizes": 8, "engine": "virtual", "peers": 16, "steps": 20_000}, ["steps"]),
         ("release_labels", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),
         ("release_labels", {**OWN, "groups": GROUPS, "clusters": 7, "minimum_size": 20}, ["clusters", "minimum_size"]),
@@ -72,6 +70,14 @@ def said(call):
 def test_an_argument_without_effect_is_named(function, arguments, names):
     warned = said(lambda: getattr(package, function)(**arguments))
     assert [sentence.partition(" has no effect ")[0] for sentence in warned] == names
+
+
+@pytest.mark.parametrize(
+    ("function", "key", "value"), [("simulate", "data.name", "iris"), ("measure", "data.csv", "a.csv")]
+)
+def test_other_data_beside_the_callers_rows_are_refused(function, key, value):
+    with pytest.raises(ConfigurationError, match=f"^settings: {key} given, but X has the data"):
+        getattr(package, function)(**OWN, settings={key: value})
 
 
 def test_the_classifier_names_only_parameters_that_differ_from_their_defaults():

@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import replacing
 
 from p2p_labeldp import ConfigurationError
 from p2p_labeldp.cli import main
@@ -64,7 +65,7 @@ def test_a_single_cluster_is_named_first_and_the_advice_gives_several(capsys, ca
     printed = capsys.readouterr().out
     assert re.search("\nModel .* with a single cluster:", printed)
     [advice] = re.findall("  - (.*)", printed.partition("What would help:")[2])
-    assert main([*command, *advice.partition(": ")[2].split()]) == 0
+    assert main(replacing(command, advice.partition(": ")[2].split())) == 0
     assert "single cluster" not in capsys.readouterr().out
 
 
@@ -110,4 +111,4 @@ def test_advice_on_another_mechanism_names_the_settings_that_it_would_refuse(cap
     assert len(advised) >= 3
     for options, removed in advised:
         kept = [f"--set={key}={value}" for key, value in settings.items() if key not in removed]
-        assert main([*command, *options.split(), *kept]) == 0
+        assert main(replacing(command, [*options.split(), *kept])) == 0

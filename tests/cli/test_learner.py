@@ -122,15 +122,15 @@ def test_result_with_other_settings_is_not_shown_as_the_new_one(monkeypatch, cap
     same = [*TABLE, *kind, "--key", "k", "--out", "out"]
     assert learner(*same) == NO_REPORT
     for other, named in [(["--epsilon", "0.5"], "epsilon"), (["--classes", "ill,well"], "classes")]:
-        assert learner(*same, *other) == 2
+        assert learner(*replacing(same, other)) == 2
         assert re.search(f"--out: .* differs in .*{named}", capsys.readouterr().err)
     assert learner(*same) == (0 if kind else NO_REPORT)
 
 
 @pytest.mark.slow
-def test_result_is_recognised_if_its_flips_have_overruled_the_epsilon(monkeypatch):
+def test_result_is_recognised_if_it_has_flips_in_place_of_an_epsilon(monkeypatch):
     end_at_once(monkeypatch)
-    same = [*TABLE, "--set", "mechanism.flip_probability=0.4", "--key", "k", "--out", "out"]
+    same = [*TABLE[:3], "--set", "mechanism.flip_probability=0.4", "--key", "k", "--out", "out"]
     assert learner(*same) == NO_REPORT
     assert json.loads(Path("out/config.json").read_text())["mechanism"]["flip_probability"] == 0.4
     assert learner(*same) == NO_REPORT

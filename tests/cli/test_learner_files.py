@@ -12,6 +12,7 @@ from subprocess import DEVNULL, PIPE, Popen
 
 import pytest
 from support.commands.ended_learner import NO_REPORT, end_at_once
+from support.commands.printed_output import replacing
 from support.features import has_mode
 from support.network.free_ports import free_ports
 
@@ -39,7 +40,7 @@ def learner(tmp_path, monkeypatch, capsys):
                 end_at_once(patch)
             else:
                 patch.setattr(Host, "start", lambda *a, **k: (start(*a, **k), signal.raise_signal(stop)))
-            status = main(["learner", *TABLE, listen, *arguments])
+            status = main(replacing(["learner", *TABLE, listen], arguments))
         said = capsys.readouterr().err
         return status, "".join(re.findall(r"the learner is (\w+)@", said)), said
 

@@ -7,7 +7,7 @@ import sys
 
 import numpy as np
 import pytest
-from support.commands.printed_output import next_commands
+from support.commands.printed_output import next_commands, replacing
 from support.features import WINDOWS
 from support.inputs import tiny_images
 from support.inputs.damaged_bytes import altered
@@ -22,7 +22,7 @@ SEEDED = "seeded run: these labels are not private (anyone who knows seed 5 can 
 
 def told(capsys, *arguments, engine="population"):
     """Returns stdout and stderr of a successful run."""
-    assert main(["run", "--engine", engine, "--seed", "5", *SMALL, *arguments]) == 0
+    assert main(replacing(["run", "--engine", engine, "--seed", "5", *SMALL], arguments)) == 0
     return capsys.readouterr()
 
 

@@ -3,26 +3,29 @@
 This continues ``test_every_route.py`` with calls that run to their end. Each drawn history begins with a table, a file
 or a real round, and then repeats its last saved run with other options. What goes out is recognised by its values, and
 what may go out follows from a model of the manual's rules, which shares no code with the package. Python calls are
-drawn too, with the table as a file, as a frame, and as ``X`` and ``y``.
+drawn too, with the table as a file, as a frame, and as ``X`` and ``y``. A call with two labels must be refused, and
+then runs with one of them.
 """
 
 import asyncio
+import itertools
 import json
 import random
 import re
 import shutil
-import warnings
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pandas as pd
 import pytest
 from support import depth
+from support.commands.printed_output import complaint
 from support.settings import workspace
 from support.settings.entries import Call
 from support.settings.stopped_calls import outcome_of
 
 from p2p_labeldp import ConfigurationError, open_round, simulate, take_part
+from p2p_labeldp.api.arguments import dotted_settings
 from p2p_labeldp.api.chosen_data import DataArguments
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import hidden_columns
@@ -101,22 +104,26 @@ def _files():
 
 
 def with_drawn_options(source, draw):
-    """Returns the source with up to two more labels and two more left-out columns. It may bring one column back."""
+    """Returns the source with a drawn label and up to two more left-out columns. It may bring one column back.
+
+    The second result has options for further labels, with which the call must be refused.
+    """
     labels = draw.sample(LABELS, draw.randrange(3))
     left_out = draw.sample(OPTIONAL, draw.randrange(3))
     spelling = draw.choice(["--label ", "--set data.label="])
-    words = [spelling + name for name in labels]
+    label = source.label if "--label" in source.words or not labels else labels[0]
+    words = [spelling + name for name in labels if name == label]
     words += [draw.choice(["--leave-out ", "--set data.leave_out="]) + name for name in left_out]
-    hidden = source.hidden.union(labels, left_out)
+    hidden = source.hidden.union([label], left_out)
     kept = draw.sample(sorted(hidden.difference(left_out)), draw.random() < 0.3)
     words += [f"--keep {name}" for name in kept]
-    label = [source.label, *labels][-1]
-    return Source(
+    call = Source(
         " ".join([source.words, *words]),
         label,
         hidden.difference(kept) | {label},
         source.unpublished.union(left_out).difference(kept) | {label},
     )
+    return call, [spelling + name for name in labels if name != label]
 
 
 def named_in(text):
@@ -147,9 +154,18 @@ def released(line, out, capsys):
     return set(columns)
 
 
+def check_refused(line, capsys):
+    capsys.readouterr()
+    assert "give only one" in complaint(capsys, *line.split(), "--out", "refused"), line
+    assert not Path("refused").exists(), line
+
+
 def check_history(source, draw, capsys):
     for step in range(3):
-        call = with_drawn_options(source, draw)
+        call, other_labels = with_drawn_options(source, draw)
+        for command, other in itertools.product(["run", "deploy compose"], other_labels):
+            check_refused(f"{command} {call.words} {other}", capsys)
+
         allowed = set(COLUMNS) - call.hidden
         assert released(f"deploy compose {call.words}", "round", capsys) == allowed, call
 
@@ -189,26 +205,31 @@ def check_python_call(form, draw):
     kept = [in_settings] if in_settings != label and draw.random() < 0.2 else []
     seed = draw.choice([None, None, 1])
     values = {"label": draw.choice([in_settings, in_settings.upper()]), "leave_out": left_out, "keep": kept}
-    settings = draw.choice([{"data": values}, {f"data.{name}": value for name, value in values.items()}])
-    arguments = PYTHON_DATA[form](pd.read_csv("all.csv"), label) | {"settings": settings, "seed": seed, "clusters": 2}
-    call = (form, label, settings, seed)
-    if form == "array" and (left_out or seed is None):
-        with warnings.catch_warnings(action="ignore"), pytest.raises(ConfigurationError, match="an array has no names"):
-            simulate(**arguments)
-        return
+    is_nested = draw.choice([True, False])
+    arguments = PYTHON_DATA[form](pd.read_csv("all.csv"), label) | {"seed": seed, "clusters": 2}
 
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        done = simulate(**arguments)
-    public = set(map(column_of, done.noisy.features[0]))
-    is_named = any(repr(values["label"]) in str(warning.message) for warning in caught)
-    must_hide = seed is None and form != "array" and not kept
-    assert public == set(COLUMNS) - {label, *left_out, *[in_settings] * must_hide}, call
-    assert is_named or kept or in_settings == label, call
+    def simulated():
+        settings = {"data": values} if is_nested else {f"data.{name}": value for name, value in values.items()}
+        return simulate(**arguments, settings=settings)
+
+    if values["label"] != arguments.get("label"):
+        with pytest.raises(ConfigurationError, match=r"data\.label"):
+            simulated()
+        del values["label"]
+        if in_settings != label and not kept and form != "array":
+            left_out.append(in_settings)
+
+    if form == "array" and left_out:
+        with pytest.raises(ConfigurationError, match="an array has no names"):
+            simulated()
+    else:
+        public = set(map(column_of, simulated().noisy.features[0]))
+        assert public == set(COLUMNS) - {label, *left_out}, (form, label, values, seed)
 
 
 @pytest.mark.parametrize("seed", depth.cases(range(6), usual=[0]))
 @pytest.mark.parametrize("form", PYTHON_DATA)
-def test_a_python_call_hides_the_columns_of_its_settings_or_names_them(form, seed):
+def test_a_python_call_hides_the_columns_of_its_settings_or_is_refused(form, seed):
     draw = random.Random(f"{form} {seed}")
     for _ in range(10):
         check_python_call(form, draw)
@@ -227,14 +248,16 @@ def test_the_drawn_python_calls_notice_a_dropped_label(form, monkeypatch):
     settings_beside = DataArguments.settings_beside
 
     def without_label(self, settings):
-        return {key: value for key, value in settings_beside(self, settings).items() if key != "data.label"}
+        return settings_beside(
+            self, {key: value for key, value in dotted_settings(settings).items() if key != "data.label"}
+        )
 
     monkeypatch.setattr(DataArguments, "settings_beside", without_label)
-    with pytest.raises((AssertionError, pytest.fail.Exception)):  # an array is then not refused
-        test_a_python_call_hides_the_columns_of_its_settings_or_names_them(form, 0)
+    with pytest.raises(pytest.fail.Exception, match="DID NOT RAISE"):
+        test_a_python_call_hides_the_columns_of_its_settings_or_is_refused(form, 0)
 
 
-@pytest.mark.parametrize("labels", [["ill"], ["ill", "smoker"], ["lonely", "ill", "lonely"]])
+@pytest.mark.parametrize("labels", [["ill"], ["lonely", "lonely"]])
 def test_examples_have_the_named_columns_and_none_of_the_labels(labels, capsys):
     line = "examples all.csv" + "".join(f" --label {name}" for name in labels)
     assert released(line, "people", capsys) == set(COLUMNS).difference(labels)

@@ -68,5 +68,5 @@ def test_a_wrong_setting_is_named_by_its_dotted_key(settings, message):
 def test_nested_settings_are_checked_against_the_other_arguments():
     with pytest.raises(ConfigurationError, match=r"updates\.central_epsilon"):
         federate(data="breast-cancer", epsilon=1.0, settings={"updates": {"central_epsilon": 2}})
-    with pytest.warns(UserWarning, match=r"data\.name"):
-        assert DataArguments(X=[[1.0]]).settings_beside({"data": {"name": "iris"}}) == {}
+    with pytest.raises(ConfigurationError, match=r"data\.name"):
+        DataArguments(X=[[1.0]]).settings_beside({"data": {"name": "iris"}})

@@ -9,6 +9,7 @@ import msgspec
 import numpy as np
 import pytest
 from support import depth
+from support.commands.printed_output import complaint
 
 import p2p_labeldp
 from p2p_labeldp import config, experiment
@@ -134,9 +135,14 @@ def overrides_of(settings):
     return [f"{key}={json.dumps(value)}" for key, value in settings.items()]
 
 
+def on_iris(settings):
+    """Returns the configuration of these settings, which has the iris data unless they name a table."""
+    return config.from_mapping({} if "data.csv" in settings else IRIS, overrides_of(settings))
+
+
 def said_of(settings, use):
     """Returns the warnings, or the error, for these settings on the iris data."""
-    chosen = config.from_mapping(IRIS, overrides_of(settings))
+    chosen = on_iris(settings)
     try:
         return unused_keys.check(Resolved(chosen, dict.fromkeys(settings, ValueOrigin.FILE)), use)
     except ConfigurationError as exc:
@@ -194,7 +200,7 @@ def test_every_key_has_a_scope_and_a_value_here():
 def test_every_key_has_an_effect_or_is_named(use):
     for key in KEYS:
         settings = {**COMPANIONS.get(key, {}), key: VALUE[key]}
-        chosen, said = config.from_mapping(IRIS, overrides_of(settings)), said_of(settings, use)
+        chosen, said = on_iris(settings), said_of(settings, use)
         without = [one for one in settings if not SCOPES[one].includes(chosen, use)]
         assert bool(said) == bool(without), key
         assert not without or any(names(said[0], one) for one in without), key
@@ -316,32 +322,30 @@ def test_a_key_with_its_default_value_is_named_too(stops, tmp_path, capsys):
 
 @pytest.mark.medium
 @pytest.mark.parametrize(
-    ("line", "dropped", "winner"),
+    ("line", "one", "other"),
     [
-        ("run --epsilon 0.5 --set mechanism.flip_probability=0.1", "mechanism.flip_probability=0.1", "--epsilon 0.5"),
+        ("run --epsilon 0.5 --set mechanism.flip_probability=0.1", "mechanism.flip_probability", "--epsilon"),
         ("measure --out x --epsilon 2 --set mechanism.flip_probability=0.1", "mechanism.flip_probability", "--epsilon"),
-        ("run --clusters 3 --set clusters.count=4", "clusters.count=4", "--clusters 3"),
+        ("run --clusters 3 --set clusters.count=4", "clusters.count=4", "--clusters: 3"),
         ("run --set data.peers=50 --set data.peers=60", "data.peers=50", "data.peers=60"),
         ("run --mechanism masked_counts --set mechanism.kind=uniform_rr", "mechanism.kind=uniform_rr", "--mechanism"),
-        ("run t.csv --label a --set data.label=b", "--label a", "data.label=b"),
-        ("federate --epsilon 3 --set updates.central_epsilon=4", "updates.central_epsilon=4", "--epsilon 3"),
-        ("deploy compose iris --out x --peers 30 --set data.peers=40", "data.peers=40", "--peers 30"),
+        ("run t.csv --label a --set data.label=b", "--label: a", "data.label=b"),
+        ("federate --epsilon 3 --set updates.central_epsilon=4", "updates.central_epsilon=4", "--epsilon: 3"),
+        ("deploy compose iris --out x --peers 30 --set data.peers=40", "data.peers=40", "--peers: 30"),
         ("deploy compose updates --out x --epsilon 3 --set updates.central_epsilon=4", "updates.central", "--epsilon"),
-        ("run own.toml --epsilon 2", "mechanism.flip_probability of the file", "--epsilon 2"),
     ],
 )
-def test_settings_that_contradict_each_other_are_named(line, dropped, winner, stops, tmp_path, monkeypatch, capsys):
+def test_settings_that_contradict_each_other_are_refused_and_named(line, one, other, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
-    written(tmp_path, {"mechanism.flip_probability": 0.1})
-    with pytest.raises(Checked):
-        main(line.split())
-    [said] = capsys.readouterr().err.splitlines()
-    assert re.match(rf"warning: {dropped}.* has no effect, because {winner}.* replaces it", said)
+    said = complaint(capsys, *line.split())
+    assert one in said
+    assert other in said
 
 
 @pytest.mark.parametrize(
     "line",
     [
+        "run own.toml --epsilon 2",
         "run own.toml --set mechanism.flip_probability=0.2",
         "run own.toml --set mechanism.flip_probability=none --epsilon 2",
         "run iris --epsilon 2 --set mechanism.target_epsilon=2",

@@ -32,6 +32,7 @@ READ = f"{ODD} --leave-out 'net income' --classes yes,no --read age:30= --separa
 FILES = {
     "my settings.toml": 'data = {name = "wine", peers = 100}\nclusters.count = 2\nlearner.model = "naive_bayes"',
     "table.toml": 'data = {csv = "people.csv", label = "ill", leave_out = ["income"]}\nclusters.count = 2',
+    "flips.toml": 'data = {csv = "people.csv", label = "ill"}\nmechanism.flip_probability = 0.3\nclusters.minimum_size = 40',
     "leaving.toml": 'data.name = "breast-cancer"\nconditions.leaving = 0.1',
 }
 STOPPED = ("run", "measure", "deploy", "federate")
@@ -112,6 +113,7 @@ OWN_KEYS = {
         "iris --peers 12 --cluster-size 6 --engine virtual --loss 0.1 --set topology.kind=ring",
         "iris --peers 20 --clusters 1 --engine virtual --set exchange.mail=60",
         "cluster-sizes",
+        "cluster-sizes --set mechanism.flip_probability=none",
         "'my settings.toml'",
         "'a run'",
     ],
@@ -216,6 +218,12 @@ def one_comparison():
         "table.toml --leave-out height",
         "'my settings.toml'",
         "cluster-sizes --epsilon 2",
+        "flips.toml --epsilon 2 --cluster-size 30",
+        "flips.toml --set mechanism.flip_probability=none --epsilon 2",
+        "table.toml --cluster-size 30",
+        "table.toml --set data.leave_out=[]",
+        "'my settings.toml' --csv people.csv --label ill --peers 80",
+        "people.csv --label ill --set clusters.count=none",
         "'a run'",
         "of-table",
     ],
@@ -229,7 +237,8 @@ def test_after_a_comparison(settings, best, one_comparison):
         )
         (words,) = suggested_by(f"compare {settings}")
     of_resampling = ["exchange.adversary", "mechanism.tolerated_loss"] * (best != "resampling")
-    check_followed(f"compare {settings}", [words], changing=of_resampling)
+    hidden_again = ["data.leave_out"] * ("leave_out=[]" in settings)
+    check_followed(f"compare {settings}", [words], changing=[*of_resampling, *hidden_again])
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from support.commands.printed_output import numbered_commands
+from support.commands.printed_output import last_of_each, numbered_commands
 from support.features import has_mode, in_quotes
 from support.soak.kubernetes import write_table
 
@@ -100,7 +100,7 @@ def test_peers_accept_the_deployed_round_and_refuse_one_with_less_noise(deployed
     ],
 )
 def test_peers_of_masked_counts_insist_on_the_number_that_their_learner_signs(deployed, settings, colluders):
-    given = [f"--set={one}" for one in ("mechanism.kind=masked_counts", "clusters.count=2", *settings)]
+    given = [f"--set={one}" for one in last_of_each(["mechanism.kind=masked_counts", "clusters.count=2", *settings])]
     out = deployed("compose", "breast-cancer", "--peers", "100", "--shards", "1", *given)
     limits = read(str(out / "secrets/shard-0.json")).limits
     assert (limits.colluders, limits.max_colluder_epsilon) == (colluders, colluders and 1.0)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from support.commands.printed_output import replacing
 from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
@@ -104,4 +105,5 @@ def test_the_advice_for_a_long_round_leaves_delta_small(deploy, monkeypatch, set
     monkeypatch.setattr(duration, "PEER_SECONDS", 4.0)
     advice = re.search("as with (.*?),", deploy(f"compose digits {settings}"))[1]
     Path("round").rename("too-long")
-    assert re.findall("warning: (delta|this round)", deploy(f"compose digits {settings} {advice}")) == []
+    advised = " ".join(replacing(settings.split(), advice.split()))
+    assert re.findall("warning: (delta|this round)", deploy(f"compose digits {advised}")) == []

@@ -13,6 +13,7 @@ from support import depth
 from support.commands import unhurried
 from support.commands.forked import Command
 from support.commands.peer_command import ADDRESS, CLASSES, peer_command
+from support.commands.printed_output import replacing
 from support.features import has_mode
 from support.network.free_ports import free_ports
 from support.results.secrecy import told
@@ -171,7 +172,7 @@ def test_restarted_learner_has_every_report(tmp_path, capsys, start):
     at, *places = free_ports(4)
     serving = ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--key", str(tmp_path / "learner.key"), "--json"]
     # A restarted learner does not release its peers, so they stay until the closing deadline.
-    serving += ["--out", str(tmp_path / "out"), *unhurried.SETTINGS, "--set=exchange.deadlines.closing=12"]
+    serving += ["--out", str(tmp_path / "out"), *replacing(unhurried.SETTINGS, ["--set=exchange.deadlines.closing=12"])]
     learner = start(*serving)
     address = learner.says(ADDRESS)[1]
     assert address.startswith(ids[3])

@@ -59,7 +59,7 @@ def test_a_real_round_passes_with_the_calculated_selections_although_its_logs_ar
     at, *ports = free_ports(25)
     settings = ["clusters.count=1", "exchange.quorum=24", "mechanism.flip_probability=0.4"]
     settings.append(f"exchange.adversary={adversary}")
-    given = [*unhurried.SETTINGS, *(f"--set={one}" for one in settings), "--out", str(tmp_path / "out")]
+    given = [*unhurried.DEADLINES, *(f"--set={one}" for one in settings), "--out", str(tmp_path / "out")]
     with Command("learner", "breast-cancer", f"--listen=127.0.0.1:{at}", *given, logs=tmp_path / "learner") as learner:
         example = {"features": [1.0] * 30, "label": "benign"}
         shard = {

@@ -4,6 +4,7 @@ import json
 
 import numpy as np
 import pytest
+from support.commands.printed_output import replacing
 
 from p2p_labeldp.auditing.audit import audit_of_rounds, none_one_or_all
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
@@ -141,7 +142,7 @@ def test_the_commands_take_the_virtual_engine(capsys, tmp_path, monkeypatch):
     assert [row["verdict"] for row in rows] == ["pass", "pass"]
     assert main(command) == 0
     assert "8, 16 measured already" in capsys.readouterr().err
-    assert main([*command, "--peers", "24", "--sizes", "8"]) == 0
+    assert main(replacing(command, ["--peers", "24", "--sizes", "8"])) == 0
     assert "measured already" not in capsys.readouterr().err
 
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 from support import depth
-from support.commands.printed_output import words_of
+from support.commands.printed_output import last_of_each, words_of
 
 import p2p_labeldp
 from p2p_labeldp import config, events, experiment
@@ -108,7 +108,7 @@ def test_the_comparison_finds_a_planted_bug(monkeypatch, name, bug):
     ],
 )
 def test_the_results_differ_only_in_what_needs_messages(more):
-    chosen = config.load("breast-cancer", [*SMALL, *more])
+    chosen = config.load("breast-cancer", last_of_each([*SMALL, *more]))
     arrays, peers = (experiment.run(chosen, engine=one, seed=1, warn=False).result for one in ("population", "virtual"))
     of_messages = {
         name: getattr(peers, name) for name in ("messages", "seconds", "round_seconds", "end_seconds", "gossip")

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import numpy as np
 import pytest
-from support.commands.printed_output import words_of
+from support.commands.printed_output import last_of_each, words_of
 from support.network.free_ports import free_ports
 
 import p2p_labeldp
@@ -30,7 +30,8 @@ SMALL = ["data.peers=60", "clusters.count=2", "clusters.minimum_size=10"]
 
 
 def run(*settings, seed=1):
-    return experiment.run(config.load("breast-cancer", [*SMALL, *settings]), engine="virtual", seed=seed)
+    chosen = config.load("breast-cancer", last_of_each([*SMALL, *settings]))
+    return experiment.run(chosen, engine="virtual", seed=seed)
 
 
 def options(*settings):

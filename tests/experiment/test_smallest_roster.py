@@ -4,6 +4,7 @@ import re
 
 import numpy as np
 import pytest
+from support.commands.printed_output import last_of_each
 
 from p2p_labeldp import simulate
 from p2p_labeldp.cli import main
@@ -89,7 +90,8 @@ def test_a_learner_warns_of_a_small_roster_and_its_remedy_ends_the_warning(rows,
     assert f"use --set clusters.minimum_size=20, and {remedy}" in warning
 
     size = ["clusters.size=30"] if "--cluster-size" in remedy else []
-    assert early_warnings.of_real_round(learner_for(rows, *settings, *size, "clusters.minimum_size=20")) == []
+    remedied = last_of_each([*settings, *size, "clusters.minimum_size=20"])
+    assert early_warnings.of_real_round(learner_for(rows, *remedied)) == []
 
 
 def test_the_note_of_a_division_gives_an_estimate_as_such():

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support.commands.printed_output import last_of_each
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.reports import adversary_view, privacy_answer
@@ -12,7 +13,8 @@ from p2p_labeldp.results.statement.verification import verify
 
 def saved(path, *settings, engine="virtual", seed=0):
     small = ["mechanism.kind=masked_counts", "data.peers=24", "clusters.count=3", "clusters.minimum_size=3"]
-    done = experiment.run(config.load("iris", [*small, *settings]), engine=engine, seed=seed, warn=False)
+    chosen = config.load("iris", last_of_each([*small, *settings]))
+    done = experiment.run(chosen, engine=engine, seed=seed, warn=False)
     with run_directory.claimed(path) as directory:
         experiment.save_run(done, directory)
     return done.result

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from support.commands.printed_output import replacing
 from support.features import FORKS
 from support.inputs import patient_table
 
@@ -34,7 +35,8 @@ def _table(tmp_path, monkeypatch):
 
 
 def federate(capsys, *options, engine="population"):
-    assert main(["federate", "t.csv", "--label=outcome", f"--engine={engine}", *patient_table.QUICK, *options]) == 0
+    usual = ["federate", "t.csv", "--label=outcome", f"--engine={engine}", *patient_table.QUICK]
+    assert main(replacing(usual, options)) == 0
     return capsys.readouterr()
 
 

@@ -1,6 +1,7 @@
 """At its start, the learner of masked counts says how many peers must come and may leave, and what they must demand."""
 
 import pytest
+from support.commands.printed_output import last_of_each
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli.output import owner_limits
@@ -13,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 
 def parameters_of(*settings):
-    chosen = config.load("iris", ["mechanism.kind=masked_counts", "clusters.count=1", *settings])
+    chosen = config.load("iris", last_of_each(["mechanism.kind=masked_counts", "clusters.count=1", *settings]))
     return experiment.prepare(chosen, engine="processes", seed=None).deployed_parameters
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from support.commands.printed_output import replacing
 from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, open_round
@@ -129,7 +130,7 @@ def test_other_last_digits_are_the_same_table_but_another_cell_is_not(learner, c
 def test_a_changed_setting_is_named_alone_and_the_round_is_kept(learner, monkeypatch, command, change, named):
     assert learner(*command)[0] == STOPPED
     monkeypatch.setattr(os, "cpu_count", lambda: 4)
-    status, messages = learner(*command, change)
+    status, messages = learner(*replacing(command, [change]))
     assert status == 2
     assert f"{named}; go back to the signed value to continue" in messages
     assert "new key" not in messages

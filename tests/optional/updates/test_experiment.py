@@ -7,6 +7,7 @@ import msgspec
 import numpy as np
 import pytest
 from support import depth
+from support.commands.printed_output import last_of_each
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
@@ -24,7 +25,7 @@ SMALL = ["data.peers=40", "updates.rounds=6", "updates.sampling_rate=0.4", "upda
 
 
 def prepared(*changes, name="updates", engine="population", seed=3):
-    return prepare(config.load(name, [*SMALL, *changes]), engine=engine, seed=seed)
+    return prepare(config.load(name, last_of_each([*SMALL, *changes])), engine=engine, seed=seed)
 
 
 def done(*changes, **terms):

@@ -16,6 +16,7 @@ from p2p_labeldp.network import visits
 from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
 from p2p_labeldp.randomness import Secret
 from support.commands import forked, unhurried
+from support.commands.printed_output import replacing
 from support.network.free_ports import free_ports
 
 CTRL_C = "\x03"
@@ -167,7 +168,7 @@ class Seminar:
         files = ("--key", self.folder / "learner.key", "--out", self.folder / out)
         settings = ("exchange.mail=3600", f"exchange.quorum={quorum}", f"clusters.minimum_size={minimum_size}")
         serving = ("--listen", f"127.0.0.1:{self.port}", *(f"--set={one}" for one in settings))
-        window = Window("learner", *table, *files, *serving, *options, before=_overlook_silence)
+        window = Window("learner", *replacing([*table, *files, *serving], options), before=_overlook_silence)
         self._running.enter_context(window)
         window.shows("the learner is ")
         return window

@@ -4,7 +4,6 @@ import json
 import re
 import shlex
 from collections import Counter
-from itertools import pairwise
 
 import pytest
 
@@ -60,14 +59,30 @@ def last_of_each(overrides):
 
 def replacing(usual, changes):
     """Returns the ``usual`` words and the ``changes``. An option or key of both has only its new value."""
-    words = list(usual)
-    for word in changes:
-        if str(word).startswith("--") and word != "--set" and word in words:
-            place = words.index(word)
-            del words[place : place + 2]
-    words += changes
-    overrides = [word for before, word in pairwise(words) if before == "--set"]
-    for replaced in (Counter(overrides) - Counter(last_of_each(overrides))).elements():
-        place = words.index(replaced)
-        del words[place - 1 : place + 1]
-    return words
+    new = list(_with_values(changes))
+    replaced = {name for name, _, _ in new} - {"--set", None}
+    options = [option for option in _with_values(usual) if option[0] not in replaced] + new
+    overrides = [value for name, value, _ in options if name == "--set"]
+    outdated = Counter(overrides) - Counter(last_of_each(overrides))
+    kept = []
+    for name, value, words in options:
+        if name == "--set" and outdated[value]:
+            outdated[value] -= 1
+        else:
+            kept += words
+    return kept
+
+
+def _with_values(words):
+    """Yields the name, the value and the words of each option, with or without "=". Other words have no name."""
+    rest = list(words)
+    while rest:
+        word = rest.pop(0)
+        name, equals, value = str(word).partition("=")
+        if not name.startswith("--"):
+            yield None, None, [word]
+        elif equals or not rest or str(rest[0]).startswith("--"):
+            yield name, value, [word]
+        else:
+            value = rest.pop(0)
+            yield name, value, [word, value]

@@ -44,6 +44,7 @@ from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.optional.fault_search.checks.no_repeats import violations
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.runtime.address import Address, parse_address
+from support.commands.printed_output import last_of_each
 
 PORT = 7741
 PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; two busy cores start 21 containers
@@ -84,7 +85,7 @@ def settings(peers: int) -> list[str]:
 def study_round(*, peers: int, seed: int) -> int:
     """Runs a round of the study image, whose transcript must equal that of the virtual engine. Returns the length of
     the transcript."""
-    overrides = [*settings(peers), "clusters.count=2", "clusters.minimum_size=8", f"data.peers={peers}"]
+    overrides = last_of_each([*settings(peers), "clusters.count=2", "clusters.minimum_size=8", f"data.peers={peers}"])
     prepared = experiment.prepare(config.load("breast-cancer", overrides), engine="processes", seed=seed)
     run = prepared.study
     tag = f"p2p-study-{os.getpid()}"

@@ -108,7 +108,7 @@ def test_no_cluster_size_is_advised_that_a_point_would_refuse(typed):
 @pytest.mark.slow
 def test_a_finished_or_continued_sweep_has_the_same_advice(typed, monkeypatch):
     whole = advice_of(typed(f"sweep {LEAVING} --json"))
-    typed(f"sweep {LEAVING} --trials 1 --out out")
+    typed(f"sweep {LEAVING.replace('--trials 2', '--trials 1')} --out out")
     assert advice_of(typed(f"sweep {LEAVING} --json --out out")) == whole != []
     monkeypatch.delattr(one_run, "run_one")
     assert advice_of(typed(f"sweep {LEAVING} --json --out out")) == whole

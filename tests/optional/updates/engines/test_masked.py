@@ -5,6 +5,7 @@ import random
 import msgspec
 import numpy as np
 import pytest
+from support.commands.printed_output import last_of_each
 
 from p2p_labeldp import config
 from p2p_labeldp.accounting.dp_sgd import gaussian
@@ -23,7 +24,7 @@ pytestmark = pytest.mark.usefixtures("coarse_accountant")
 def prepared(*settings, engine="virtual", seed=0):
     """By default every peer is sampled, because the accountant then needs no search."""
     small = ["data.peers=20", "updates.rounds=3", "updates.sampling_rate=1", *settings]
-    return preparation.prepare(config.load("masked-updates", small), engine=engine, seed=seed)
+    return preparation.prepare(config.load("masked-updates", last_of_each(small)), engine=engine, seed=seed)
 
 
 def parties():
