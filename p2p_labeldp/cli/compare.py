@@ -123,8 +123,11 @@ def _training_words(options: CompareOptions, config: Config, *, mechanism: str, 
     trained = with_value(config, "mechanism.kind", mechanism)
     words = run_command.of_data(source, options.table)
     has_own_clusters = source.fixed and config.clusters == source.config.clusters
-    words += [] if has_own_clusters else ["--clusters", str(config.clusters.count)]
-    words += run_command.settings(source, trained, engine="population", without="learner.method")
+    replaced = ["mechanism.kind", "learner.method"]
+    if not has_own_clusters:
+        replaced.append("clusters.count")
+        words += ["--clusters", str(config.clusters.count)]
+    words += run_command.settings(source, trained, engine="population", without=tuple(replaced))
     words += [] if options.data_dir is None else ["--data-dir", options.data_dir]
     words += ["--mechanism", mechanism, "--set", f"learner.method={method}", "--engine", "population"]
     return [*words, "--out", next_commands.first_free_name("trained")]

@@ -142,7 +142,7 @@ def _say_if_epsilon_is_fixed(source: data_source.Subject, settings: MeasureSetti
     place = " in place of the epsilon" if has_typed_epsilon else ""
     note = (
         f"note: epsilon is fixed at {settings.fixed_epsilon:g}, so the figure will show a flat"
-        " epsilon, a falling delta and a rising local epsilon. To see epsilon fall with the size, add"
+        " epsilon, a falling delta and a rising local epsilon. To see epsilon fall with the size, use"
         f" {' '.join(as_options([size_sweep.FIXED_FLIP]))}{place}, or run this, which is quick:"
     )
     layout.show([layout.TextSection("", [note, layout.Commands([next_commands.quick_measurement()])])], sys.stderr)

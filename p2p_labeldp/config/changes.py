@@ -64,11 +64,8 @@ def parsed(override: str) -> ConfigChange:
 def as_options(overrides: Iterable[str]) -> list[str]:
     """Returns the words of a command that has these values of ``--set``, with the option of each common setting."""
     options = {setting.key: setting.option for setting in SETTINGS}
-    words: dict[str, list[str]] = {}
+    words = []
     for override in overrides:
         key, value, *_ = parsed(override)
-        words.pop(key, None)  # a later value replaces an earlier one, and as options the two would be refused
-        if value is not None:
-            words.pop(EXCLUSIVE.get(key, ""), None)
-        words[key] = [options[key], str(value)] if key in options and value is not None else ["--set", override]
-    return [word for setting in words.values() for word in setting]
+        words += [options[key], str(value)] if key in options and value is not None else ["--set", override]
+    return words

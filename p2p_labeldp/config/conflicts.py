@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from p2p_labeldp.common_settings import CLUSTER_SIZE, FLIP
-from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
+from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange, parsed
 from p2p_labeldp.config.clusters import MINIMUM_SIZE, check_one_of
 from p2p_labeldp.config.column_lists import LEAVE_OUT
 from p2p_labeldp.config.entry_points import EntryPoint
@@ -68,27 +68,33 @@ def _refuse_rivals(one: ConfigChange, other: ConfigChange, entry: EntryPoint) ->
 def check_displaced(resolved: Resolved) -> None:
     """Refuses a typed value that displaces another key which the user gave in the source."""
     source = resolved.source
-    for change, key in _displaced(resolved):
-        if key not in resolved.names and source.origins.get(key) in GIVEN:
-            typed = change.value if key == MINIMUM_SIZE else None
-            remedy = Wording(f"add --set {key}={typed or 'none'}", python=f"set {key} to {typed}")
-            problem = f"{change.value!r} given, but {source.described} has {key}={source.get(key)}"
-            raise ConfigurationError(
-                resolved.entry.reader(f"{problem}; leave it out, or " + remedy + " to replace that"),
-                field=change.name or change.key,
-            )
+    for change, replacement in displaced(resolved):
+        key = replacement.key
+        remedy = Wording(f"add --set {replacement.override}", python=f"set {key} to {replacement.value}")
+        problem = f"{change.value!r} given, but {source.described} has {key}={source.get(key)}"
+        raise ConfigurationError(
+            resolved.entry.reader(f"{problem}; leave it out, or " + remedy + " to replace that"),
+            field=change.name or change.key,
+        )
 
 
-def _displaced(resolved: Resolved) -> Iterator[tuple[ConfigChange, str]]:
-    """Yields each typed value with another key of the source, whose value it has removed or lowered."""
+def displaced(resolved: Resolved) -> Iterator[tuple[ConfigChange, ConfigChange]]:
+    """Yields each typed value that a private release refuses, with what must be typed too for it to be accepted."""
+    for change, replacement in _side_effects(resolved):
+        if replacement.key not in resolved.names and resolved.source.origins.get(replacement.key) in GIVEN:
+            yield change, replacement
+
+
+def _side_effects(resolved: Resolved) -> Iterator[tuple[ConfigChange, ConfigChange]]:
+    """Yields each typed value that has removed or lowered another key of the source, with the change of that key."""
     source = resolved.source
     for change in resolved.changes:
         if change.value is None or change.key not in EXCLUSIVE:
             continue
         if source.get(EXCLUSIVE[change.key]) is not None:
-            yield change, EXCLUSIVE[change.key]
+            yield change, parsed(f"{EXCLUSIVE[change.key]}=none")
         if change.key == CLUSTER_SIZE.key and (source.get(MINIMUM_SIZE) or 0) > resolved.config.clusters.minimum_size:
-            yield change, MINIMUM_SIZE
+            yield change, ConfigChange(MINIMUM_SIZE, change.value)
 
 
 def flip_with_epsilon(flip: str, epsilon: str) -> ConfigurationError:

@@ -54,10 +54,10 @@ def _check_data(resolved: Resolved, saved: SavedSettings) -> None:
         keys = Wording("--set data.csv=FILE --set data.label=COLUMN", python="the settings data.csv and data.label")
         raise ConfigurationError(
             f"the saved run {saved.name} got its labels from real peers or from Python, and has no table of them; to"
-            " use its settings on a table, add " + keys,
+            " use its settings on a table, give " + keys,
             field="configuration",
         )
-    seed = "" if saved.seed is None or resolved.entry.deployed else f", and add --seed {saved.seed} for the same result"
+    seed = "" if saved.seed is None or resolved.entry.deployed else f", and use --seed {saved.seed} for the same result"
     raise ConfigurationError(
         f"the table {table!r} of the saved run {saved.name} is not in the working directory, nor in one above that"
         " run; give its path with " + Wording(f"--set data.csv=FILE{seed}", python="the setting data.csv"),

@@ -272,7 +272,7 @@ SCOPES: dict[str, Scope] = {
         (_NO_MASKS,),
         refused=_FEDERATE,
         instead=("policy.local_epsilon",),
-        advice={"federate": Wording("add --set updates.budget=none", python="add updates.budget=none")},
+        advice={"federate": Wording("use --set updates.budget=none", python="use updates.budget=none")},
     ),
     "updates.breach_distance": Scope(
         _FEDERATE, (_NO_MASKS, ScopeNeed("a built-in data set", lambda config, _: config.data.csv is None))

@@ -51,7 +51,7 @@ def check_supported(config: Config, engine: str) -> None:
     check_discovery(config, quorum=config.exchange.quorum != 0)
     if has_peers and kind not in mechanism_guarantees.RUN_BY_PEERS:
         keys = " and ".join(map(repr, mechanism_guarantees.RUN_BY_PEERS))
-        others = with_options("for other kinds add {}", "--engine population")
+        others = with_options("for other kinds use {}", "--engine population")
         raise ConfigurationError(f"{kind!r} given; peers run only {keys}; " + others, field="mechanism.kind")
     if kind != kinds.RESAMPLING and config.exchange.kind == PERMUTE:
         raise ConfigurationError(

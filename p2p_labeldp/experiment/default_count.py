@@ -73,7 +73,7 @@ def is_suggested(
     if note is not None and count != config.clusters.count and (is_open or resolved.source.saved is None):
         note(
             f"the suggestion for this table is {counted(count, 'cluster')}, but it gets {config.clusters.count}; to"
-            " change that, set clusters.count or add " + Wording(f"--clusters {count}", python=f"clusters={count}")
+            " change that, set clusters.count or use " + Wording(f"--clusters {count}", python=f"clusters={count}")
         )
     return False
 

@@ -89,7 +89,7 @@ def choose(settings: Resolved, use: Use, *, peers: int, is_watched: bool = False
         note += "population engine"
     that_fit = fitting.settings_that_fit(peers=peers, packed=setting)
     if that_fit and config.mechanism.kind in RUN_BY_PEERS:
-        note += "; for real processes, add " + " or ".join(map(_as_typed, that_fit))
+        note += "; for real processes, use " + " or ".join(map(_as_typed, that_fit))
     return EngineChoice(engine, config, note)
 
 

@@ -59,7 +59,7 @@ def test_small_table_gets_the_notes_and_the_clusters_of_the_command(told, source
 def test_larger_table_keeps_the_default_and_is_told_the_suggestion(told):
     write(Path("t.csv"), lines(1000))
     suggested = json.loads(told("run mine.toml --suggest --json").out)["clusters"]
-    note = f"is {suggested} clusters, but it gets 15; to change that, set clusters.count or add --clusters {suggested}"
+    note = f"is {suggested} clusters, but it gets 15; to change that, set clusters.count or use --clusters {suggested}"
     assert note in told(f"run mine.toml {FAST} --out saved").err
     assert json.loads(Path("saved/config.json").read_text())["clusters"]["count"] == 15
     assert "suggestion" not in told(f"run mine.toml --clusters 15 {FAST}").err

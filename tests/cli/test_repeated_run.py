@@ -115,7 +115,7 @@ def test_table_is_found_above_the_run_and_a_moved_one_is_asked_for(told, monkeyp
     monkeypatch.chdir("other")
     told("run ../runs/first --out second")
     Path("../t.csv").rename("moved.csv")
-    assert "--set data.csv=FILE, and add --seed 4" in told("run ../runs/first", status=2).err
+    assert "--set data.csv=FILE, and use --seed 4" in told("run ../runs/first", status=2).err
     told("run ../runs/first --set data.csv=moved.csv --seed 4 --out third")
     for name in ("second", "third"):
         assert Path(name, "noisy.csv").read_bytes() == Path("../runs/first/noisy.csv").read_bytes()

@@ -253,7 +253,7 @@ def test_the_drawn_python_calls_notice_a_dropped_label(form, monkeypatch):
         )
 
     monkeypatch.setattr(DataArguments, "settings_beside", without_label)
-    with pytest.raises(pytest.fail.Exception, match="DID NOT RAISE"):
+    with pytest.raises((AssertionError, pytest.fail.Exception)):  # the call is not refused for its label
         test_a_python_call_hides_the_columns_of_its_settings_or_is_refused(form, 0)
 
 

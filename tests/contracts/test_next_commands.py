@@ -32,7 +32,9 @@ READ = f"{ODD} --leave-out 'net income' --classes yes,no --read age:30= --separa
 FILES = {
     "my settings.toml": 'data = {name = "wine", peers = 100}\nclusters.count = 2\nlearner.model = "naive_bayes"',
     "table.toml": 'data = {csv = "people.csv", label = "ill", leave_out = ["income"]}\nclusters.count = 2',
-    "flips.toml": 'data = {csv = "people.csv", label = "ill"}\nmechanism.flip_probability = 0.3\nclusters.minimum_size = 40',
+    "flips.toml": (
+        'data = {csv = "people.csv", label = "ill"}\nmechanism.flip_probability = 0.3\nclusters.minimum_size = 40'
+    ),
     "leaving.toml": 'data.name = "breast-cancer"\nconditions.leaving = 0.1',
 }
 STOPPED = ("run", "measure", "deploy", "federate")
@@ -208,6 +210,15 @@ def one_comparison():
     return comparing.compare(load("iris"), seed=0, trials=2)
 
 
+def suggested_training(settings, best, comparison):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(comparing, "compare", lambda *_, **__: comparison)
+        patch.setattr(verdict, "hardly_beats_constant", lambda *_: False)
+        patch.setattr(verdict, "recommended", lambda found: next(row for row in found.rows if row.key == best))
+        (words,) = suggested_by(f"compare {settings}")
+    return words
+
+
 @pytest.mark.parametrize("best", ["resampling", "cluster_rr"])
 @pytest.mark.parametrize(
     "settings",
@@ -221,7 +232,6 @@ def one_comparison():
         "flips.toml --epsilon 2 --cluster-size 30",
         "flips.toml --set mechanism.flip_probability=none --epsilon 2",
         "table.toml --cluster-size 30",
-        "table.toml --set data.leave_out=[]",
         "'my settings.toml' --csv people.csv --label ill --peers 80",
         "people.csv --label ill --set clusters.count=none",
         "'a run'",
@@ -229,16 +239,18 @@ def one_comparison():
     ],
 )
 def test_after_a_comparison(settings, best, one_comparison):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(comparing, "compare", lambda *_, **__: one_comparison)
-        patch.setattr(verdict, "hardly_beats_constant", lambda *_: False)
-        patch.setattr(
-            verdict, "recommended", lambda comparison: next(row for row in comparison.rows if row.key == best)
-        )
-        (words,) = suggested_by(f"compare {settings}")
+    words = suggested_training(settings, best, one_comparison)
     of_resampling = ["exchange.adversary", "mechanism.tolerated_loss"] * (best != "resampling")
-    hidden_again = ["data.leave_out"] * ("leave_out=[]" in settings)
-    check_followed(f"compare {settings}", [words], changing=[*of_resampling, *hidden_again])
+    check_followed(f"compare {settings}", [words], changing=of_resampling)
+
+
+@pytest.mark.parametrize(
+    ("settings", "features"),
+    [("--set data.leave_out=[]", ("age", "height")), ("--keep income", ("age", "height", "income"))],
+)
+def test_the_run_after_a_comparison_leaves_out_what_was_hidden_and_not_kept(settings, features, one_comparison):
+    words = suggested_training(f"table.toml {settings}", "resampling", one_comparison)
+    assert prepared(words).facts["features"] == features
 
 
 @pytest.mark.parametrize(

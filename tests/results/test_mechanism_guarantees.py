@@ -79,7 +79,7 @@ def test_peers_run_no_central_mechanism(kind, engine):
     with pytest.raises(ConfigurationError) as caught:
         experiment.prepare(small(kind), engine=engine, seed=0)
     assert str(caught.value) == (
-        f"mechanism.kind: {kind!r} given; peers run only 'resampling' and 'masked_counts'; for other kinds add --engine"
+        f"mechanism.kind: {kind!r} given; peers run only 'resampling' and 'masked_counts'; for other kinds use --engine"
         " population"
     )
     experiment.prepare(small("resampling"), engine=engine, seed=0)

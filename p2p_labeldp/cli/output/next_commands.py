@@ -113,11 +113,12 @@ def with_configuration(
     # A deployment gets the number of peers from --peers, and a measurement needs all rows for its large clusters.
     has_chosen_peers = any(parsed(setting).key == "data.peers" for setting in settings)
     settings = [setting for setting in settings if parsed(setting).key != "data.peers"]
-    without_target = [setting for setting in settings if parsed(setting).key != "mechanism.target_epsilon"]
     has_fixed_flip = config.mechanism.flip_probability is not None
+    replaced = ["mechanism.target_epsilon"] + ([] if has_fixed_flip else ["mechanism.flip_probability"])
+    to_measure = [setting for setting in settings if parsed(setting).key not in replaced]
     flip = [] if has_fixed_flip else [size_sweep.FIXED_FLIP]
     with_flip = config if has_fixed_flip else _with_any_flip(config)
-    measured = chosen(Use("measure", engine="population"), without_target, with_flip)
+    measured = chosen(Use("measure", engine="population"), to_measure, with_flip)
     if measured == [configuration] and configuration in known():
         measure = _quick_measurement_words()
     else:

@@ -2,8 +2,9 @@
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output.next_commands import as_argument
-from p2p_labeldp.config import Config
-from p2p_labeldp.config.changes import as_options, parsed
+from p2p_labeldp.config import Config, conflicts
+from p2p_labeldp.config.changes import ConfigChange, as_options, parsed
+from p2p_labeldp.config.column_lists import LEAVE_OUT
 from p2p_labeldp.config.origins import default_of
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.uses import Use
@@ -13,21 +14,20 @@ from p2p_labeldp.data.user_tables.ready_command import reading_options
 def of_data(source: data_source.Subject, table: data_source.TableOptions) -> list[str]:
     """Returns the words that name the configuration, or the table and how it is read."""
     name = as_argument(source.title)
-    hidden = [word for column in source.resolved.trial_only for word in ("--leave-out", column)]
     if not source.own:
-        return ["run", name, *hidden]
+        return ["run", name]
     named = [name] if source.title.lower().endswith(data_source.TABLES) else ["--csv", name]
-    return ["run", *named, "--label", str(table.label), *reading_options(table.choices()), *hidden]
+    return ["run", *named, "--label", str(table.label), *reading_options(table.choices())]
 
 
-def settings(source: data_source.Subject, config: Config, *, engine: str, without: str | tuple[str, ...]) -> list[str]:
+def settings(source: data_source.Subject, config: Config, *, engine: str, without: tuple[str, ...]) -> list[str]:
     """Returns the user's settings that have an effect on a run of ``config``.
 
     Those whose key begins with ``without`` are left out. A value of their file that the run would refuse is taken back.
     """
     use = Use("run", engine=engine)
     used = []
-    for setting in source.changes:
+    for setting in _for_private_run(source):
         key = parsed(setting).key
         if not key.startswith(without) and SCOPES[key].includes(config, use):
             used.append(setting)
@@ -36,3 +36,18 @@ def settings(source: data_source.Subject, config: Config, *, engine: str, withou
         if is_in_file and use in scope.refused and not scope.includes(config, use):
             used.append(f"{key}=none")
     return as_options(used)
+
+
+def _for_private_run(source: data_source.Subject) -> list[str]:
+    """Returns the typed settings, with what a private run needs besides, because it is stricter than a trial.
+
+    It must be told to replace the keys of a file that they displace. And it leaves out the columns that were hidden.
+    """
+    resolved = source.resolved
+    if not source.has_table:
+        return source.changes
+    changes = [*source.changes, *(replacement.override for _, replacement in conflicts.displaced(resolved))]
+    if not resolved.trial_only:
+        return changes
+    left_out = ConfigChange(LEAVE_OUT, [*resolved.config.data.leave_out, *resolved.trial_only])
+    return [*(change for change in changes if parsed(change).key != LEAVE_OUT), left_out.override]

@@ -33,7 +33,7 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
     the peers add discrete noise and the accountant assumes continuous noise.
     """
     if table.named(engine).has_processes or (table.named(engine).has_peers and peers > MAX_GROUP):
-        engines = with_options("add {}, or {}", "--engine population", "--engine virtual")
+        engines = with_options("use {}, or {}", "--engine population", "--engine virtual")
         raise ConfigurationError(
             "not supported with this engine and number of peers; " + engines + f" for up to {MAX_GROUP} peers",
             field="updates.masked",

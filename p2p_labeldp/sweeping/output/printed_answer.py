@@ -104,7 +104,7 @@ def _about_scores(sweep: SweepRecord, shown: Sequence[PointMeans]) -> Iterator[s
 
 def _about_costs(sweep: SweepRecord) -> str:
     if sweep.engine == "population":
-        return with_options("For time and messages, add {}.", "--engine virtual")
+        return with_options("For time and messages, use {}.", "--engine virtual")
     unit = quantities.time_unit(sweep)
     return f"{unit.name.capitalize()} are {sweep.clock}, and messages are for each peer."
 

@@ -7,6 +7,7 @@ round runs, and no socket is opened. Calls are made inside ``workspace.entered()
 import asyncio
 import contextlib
 import io
+import itertools
 import operator
 import os
 import shlex
@@ -92,7 +93,8 @@ def outcome_of(call):
             words = shlex.split(text)
             if words[0] == "learner" and _QUESTION in text + (call.file or ""):
                 words.append("--key=learner.key")
-            app.main([*words, *_NEEDED_OPTIONS.get(words[0], "").split()])
+            needed = itertools.batched(_NEEDED_OPTIONS.get(words[0], "").split(), 2, strict=True)
+            app.main([*words, *(word for option in needed if option[0] not in words for word in option)])
 
     lines = [*printed.getvalue().splitlines(), *(f"{one.category.__name__}: {one.message}" for one in caught)]
     for line in lines:

@@ -126,7 +126,7 @@ def test_a_centre_that_is_one_row_gets_a_note():
     "command",
     [
         "deploy compose t.csv --label ill",
-        "manifest create by-hand --set data.csv=t.csv --set data.label=ill --key k",
+        "manifest create by-hand --set data.csv=t.csv --set data.label=ill --set clusters.minimum_size=3 --key k",
     ],
 )
 def test_a_labelled_table_gets_the_question_too(capsys, command):
