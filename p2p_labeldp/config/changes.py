@@ -64,7 +64,7 @@ def parsed(override: str) -> ConfigChange:
 def as_options(overrides: Iterable[str]) -> list[str]:
     """Returns the words of a command that has these values of ``--set``, with the option of each common setting."""
     options = {setting.key: setting.option for setting in SETTINGS}
-    words = []
+    words: list[str] = []
     for override in overrides:
         key, value, *_ = parsed(override)
         words += [options[key], str(value)] if key in options and value is not None else ["--set", override]

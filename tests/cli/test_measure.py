@@ -94,7 +94,7 @@ def test_with_a_target_the_output_says_first_how_to_see_epsilon_fall(capsys, tmp
     out, err = capsys.readouterr()
     note, command, *_ = err.splitlines()
     assert note.startswith("note: epsilon is fixed at 1, so the figure will show a flat epsilon")
-    assert "add --flip 0.1" in note
+    assert "use --flip 0.1" in note
     assert command.endswith(" measure cluster-sizes --out sizes")
     assert f"Saved    {Path('flat', 'measure-overview.png')}, and more in measure.png and measure.csv." in out
 

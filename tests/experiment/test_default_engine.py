@@ -59,7 +59,7 @@ def test_the_engine_is_the_fastest_on_which_the_setting_has_an_effect(setting, e
 def test_each_advised_setting_gives_real_processes_that_fit(monkeypatch, scarce, peers):
     limits = pretend(monkeypatch, **scarce)
     advised = (
-        choice(peers).note.partition("add ")[2].replace("--set ", "").replace("--peers ", "data.peers=").split(" or ")
+        choice(peers).note.partition("use ")[2].replace("--set ", "").replace("--peers ", "data.peers=").split(" or ")
     )
     for setting in advised:
         chosen_peers = choice(peers, setting).config.data.peers or peers
