@@ -197,7 +197,7 @@ def parse(text: str, file: Path) -> SavedSettings:
         is_public = result.pipeline == "labels" or result.seed is not None
         earlier_read = read_as_then(values, version, _reading_of(file), is_public=is_public)
     if result is not None and result.learner is not None and "corrected" in result.learner.fitted_to:
-        from p2p_labeldp.migrations.corrected_loss import translate_run  # migration: up to 0.15.0, this was `plain`
+        from p2p_labeldp.migrations.corrected_runs import translate_run  # migration: up to 0.15.0, this was `plain`
 
         translate_run(values, result.learner.fitted_to)
     engine = None if is_real else engine

@@ -7,7 +7,8 @@ Each module opens one kind of stored thing:
     signed_rounds.py        lets a learner finish a round of version 0.1.0 or 0.2.0, with its split and its defaults
     earlier_columns.py      the same for the columns of a round that did not store how it had read them
     saved_tables.py         lets the repeat of a saved run read its table as the run did
-    corrected_loss.py       keeps the corrected loss for what was saved when the method ``plain`` meant it
+    corrected_runs.py       keeps the corrected loss for a run that was saved when the method ``plain`` meant it
+    corrected_loss.py       the same for a sweep or a measurement
     stored_sentences.py     finds mechanism, methods and remedies in the sentences of an old result
     earlier_baselines.py    compares the model of an old result with the best constant
     message_counts.py       says that an old result has counted the learner's messages too

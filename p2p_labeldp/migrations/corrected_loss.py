@@ -1,4 +1,4 @@
-"""Lets a run, a sweep or a measurement keep the corrected loss that it has got under the name ``plain``.
+"""Lets a sweep or a measurement keep the corrected loss that it has got under the name ``plain``.
 
 Up to version 0.15.0, the method ``plain`` meant the corrected loss for ``uniform_rr`` with logistic regression. Today
 that is the method ``corrected``. It is still the default wherever ``plain`` was, so only a method that the user has
@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -21,21 +21,8 @@ if TYPE_CHECKING:
     from p2p_labeldp.measuring.row import Row
 
 _EARLIER = re.compile(r"0\.(\d|1[0-5])\.")
-_FITTED_TO = "each report with the mechanism's corrected loss"
 _MECHANISM = "uniform_rr"
 _MODEL = "logistic_regression"
-
-
-def method_of_result(method: str, fitted_to: str) -> str:
-    """Returns today's name of the method in a stored result."""
-    return "corrected" if fitted_to == _FITTED_TO else method
-
-
-def translate_run(values: dict[str, Any], fitted_to: str) -> None:
-    """Changes the method in the saved ``values`` of a run, if its result says that it had the corrected loss."""
-    learner = values.get("learner")
-    if isinstance(learner, dict) and learner.get("method") == "plain":
-        learner["method"] = method_of_result("plain", fitted_to)
 
 
 def translated(config: Config) -> Config:

@@ -125,7 +125,7 @@ def read(directory: str | Path) -> SavedRun:
     if result.round_seconds is None and result.messages is not None:  # earlier versions saved only the events
         result = msgspec.structs.replace(result, round_seconds=happened.last_report)
     if (learner := result.learner) is not None and learner.method == "plain" and "corrected" in learner.fitted_to:
-        from p2p_labeldp.migrations.corrected_loss import method_of_result  # migration: up to 0.15.0, this was `plain`
+        from p2p_labeldp.migrations.corrected_runs import method_of_result  # migration: up to 0.15.0, this was `plain`
 
         learner = msgspec.structs.replace(learner, method=method_of_result(learner.method, learner.fitted_to))
         result = msgspec.structs.replace(result, learner=learner)
