@@ -36,6 +36,8 @@ QUORUM = CommonSetting("peers", "exchange.quorum")
 """A real learner has no rows that become peers, so there the same word is the number of peers that it waits for."""
 CLUSTERS = CommonSetting("clusters", "clusters.count")
 CLUSTER_SIZE = CommonSetting("cluster_size", "clusters.size")
+GROUPS = CommonSetting("groups", "data.groups")
+"""Only a simulation can be given its clusters, so this is not among the ``SETTINGS`` of every command."""
 EPSILON = CommonSetting("epsilon", "mechanism.target_epsilon")
 FLIP = CommonSetting("flip", "mechanism.flip_probability", long_name="flip_probability")
 ADVERSARY = CommonSetting("adversary", "exchange.adversary")

@@ -75,9 +75,9 @@ argument never replaces a value of the file. Two cases are errors:
 - **Two typed values for one setting**, such as `--epsilon 1` beside `--epsilon 2`, beside `--set` for its key, or
   beside `--flip`. Only [a peer's limit](operations.md#limits-in-the-printed-command) may be followed by a stricter one.
 - **In a private release, a typed value that would displace another key of your file.** A release is private if it has
-  your own data and no seed. Flips and ε displace each other, as do the number and the size of the clusters, and
-  `data.name` and a table. A size also displaces a larger minimum. To replace that key, type it too, as in
-  `--flip 0.1 --set mechanism.target_epsilon=none`.
+  your own data and no seed. Flips and ε displace each other, as do the number of clusters, their size and
+  `data.groups`, and `data.name` and a table. A size also displaces a larger minimum. To replace that key, type it too,
+  as in `--flip 0.1 --set mechanism.target_epsilon=none`.
 
 The bundled configurations are written for public data. So a private release refuses their flip probability, and their
 minimum size below 20, unless you type that value yourself.

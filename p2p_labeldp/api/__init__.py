@@ -1,11 +1,11 @@
 """The Python interface: the functions, ``Accountant`` and the classifier.
 
-- ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``simulated``: its result
+- ``simulation``: the function ``simulate``; ``simulated``: its result
 - ``arguments``: checks of arguments, and errors that name them; ``chosen_data`` makes the request of a job
-  from the data arguments, and ``common_arguments`` reads those that stand for keys
+  from the data arguments, ``common_arguments`` reads those that stand for keys, and ``groups`` a user's own clusters
 - ``seeds``: reads ``seed`` and ``random_state``
 - ``release_checks``: refuses features, groups and orders of rows that reveal labels; ``public_columns`` reads ``X`` for
-  it, ``telling_order`` finds such orders, and ``explained_groups`` the groups that reveal only what the features do too
+  it, and ``telling_order`` finds such orders
 - ``array_warnings``: the warnings of weak privacy
 - ``frames``: matches the rows of data frames, and converts those that a model is to score
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``; ``inner_classifier`` finds

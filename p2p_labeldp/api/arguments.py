@@ -25,6 +25,7 @@ ARGUMENTS = {
     "data.csv": "X",
     "data.label": "y",
     "data.classes": "classes",
+    "data.groups": "groups",
     "data.test_share": "test_size",
     "clusters.minimum_size": "minimum_size",
     "mechanism.kind": "mechanism",

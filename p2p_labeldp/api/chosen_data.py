@@ -13,15 +13,18 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from p2p_labeldp import config as configs
+from p2p_labeldp.api import groups as given_groups
 from p2p_labeldp.api.arguments import dotted_settings, warn_of_unused
 from p2p_labeldp.api.frames import as_frame, check_row_order
+from p2p_labeldp.common_settings import GROUPS
 from p2p_labeldp.config import sources
 from p2p_labeldp.config.changes import ConfigChange
 from p2p_labeldp.config.column_lists import LABEL
-from p2p_labeldp.config.data import TABLE_SUFFIXES
+from p2p_labeldp.config.data import GROUPS_IN_PYTHON, TABLE_SUFFIXES
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
+from p2p_labeldp.config.table_preview import choices_of
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, REPEATED_PEOPLE, UNLABELLED_ROWS, columns_named
@@ -92,15 +95,21 @@ class DataArguments:
         listener: JobListener,
         *,
         classes: Sequence[Any] | None = None,
+        groups: Any = None,
         seed: int | None = None,
     ) -> JobRequest:
-        """Returns the request of a call of the ``job``, a name in ``ENTRY_POINTS``. It reads no table in a file."""
+        """Returns the request of a call of the ``job``, a name in ``ENTRY_POINTS``.
+
+        It reads a table in a file only to add ``groups`` that are given as values.
+        """
+        changes = [*changes, ConfigChange(GROUPS.key, given_groups.setting_of(groups), GROUPS.name)]
         source, changes = self._source_and_changes(changes, classes)
         resolved = resolve(source, changes, ENTRY_POINTS[job], seed=seed)
         left_out = () if self.X is None else left_out_of(self.X, resolved, label=self.label)
+        table = None if self.X is None else self._table(resolved, classes, left_out)
         return JobRequest(
             settings=resolved,
-            table=None if self.X is None else self._table(resolved, classes, left_out),
+            table=self._with_groups(table, resolved.config.data, groups),
             removed_columns=left_out,
             table_argument="X" if self.X is not None and self.label is None else "data",
             configuration_name=self.file if isinstance(self.file, str) else None,
@@ -131,6 +140,17 @@ class DataArguments:
             warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
         return source, changes
 
+    def _with_groups(self, table: UserTable | None, data: configs.Data, groups: Any) -> UserTable | None:
+        """Adds groups that are given as values. Those of a column have been read with the table."""
+        if data.groups is None or (table is not None and table.groups is not None):
+            return table
+        if table is not None:  # an array has no column of any name, so a name gets the error for wrong values
+            return given_groups.added_to_rows(table, data.groups if groups is None else groups, self.X, self.y)
+        if data.csv is None:
+            problem = "given with data of the package; give your own table, or the rows as X and y"
+            raise ConfigurationError(problem, field=GROUPS.name)
+        return given_groups.added_to_file(data, groups) if data.groups == GROUPS_IN_PYTHON else None
+
     def _table(self, resolved: Resolved, classes: Sequence[Any] | None, left_out: Sequence[str]) -> UserTable:
         features = _without(self.X, left_out)
         removed = None
@@ -145,6 +165,7 @@ class DataArguments:
                 keep=kept_in(features, resolved),
                 removed=removed,
                 leave_out_unlabelled=UNLABELLED_ROWS in resolved.config.data.leave_out,
+                groups=choices_of(resolved.config.data).groups,
             )
 
 

@@ -80,6 +80,7 @@ def compare(
     peers: int | None = None,
     epsilon: float | None = None,
     epsilons: Iterable[float] | None = None,
+    groups: npt.ArrayLike | str | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
     minimum_size: int | None = None,
@@ -111,6 +112,7 @@ def compare(
             ``data`` says, otherwise 1.
         epsilons: Up to 100 targets, in place of ``epsilon``. The result is then ``Curves``, whose ``plot()`` draws the
             accuracy against them.
+        groups: Public cluster of each row, or the name of their column, as in ``simulate``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer members are merged. Default: 20.
@@ -160,7 +162,7 @@ def compare(
             method=method,
             adversary=adversary,
         )
-        request = source.request(changes, "compare", CompareListener(), classes=classes, seed=run_seed)
+        request = source.request(changes, "compare", CompareListener(), classes=classes, groups=groups, seed=run_seed)
     listener = request.listener
     assert isinstance(listener, CompareListener)
 

@@ -13,15 +13,15 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.api import explained_groups, public_columns, telling_order
+from p2p_labeldp.api import public_columns, telling_order
 from p2p_labeldp.api.public_columns import PublicColumns
 from p2p_labeldp.data.clustering import Floats, Ids
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
 from p2p_labeldp.data.user_tables.columns.label_column import MIN_NAMED
 from p2p_labeldp.data.user_tables.disclosure import equal_rows, release_questions
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, UNPROTECTED, row_hashes
-from p2p_labeldp.data.user_tables.disclosure.revealing_columns import revealed_by_groups
+from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, row_hashes
+from p2p_labeldp.data.user_tables.disclosure.revealing_groups import about_groups
 from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.user_io.wording import counted
 
@@ -29,7 +29,6 @@ _GIVE_IDS = "show with peers= that these are different people"
 _LEAST_COPIES = 5
 _COPIED_SHARE = 0.05  # of the rows of a class; many real tables have a few equal rows
 _OTHER_LABELS = 0.25  # equal rows with different labels, as a share of those among strangers
-_ROWS_A_VALUE = 5  # on average; a column with a value for each row would determine any groups
 
 
 def check(
@@ -69,21 +68,6 @@ def check(
     if groups is not None:
         findings += about_groups(groups, X, labels, kept_columns)
     release_questions.refuse(findings)
-
-
-def about_groups(groups: Ids, X: Any, labels: npt.NDArray[np.integer], kept: Iterable[Any]) -> list[Finding]:
-    """Returns a question if the groups, which are numbered from 0, give labels away as a column of categories can.
-
-    Good clusters of the features often have one class only, and yet they reveal nothing that ``X`` does not. So such
-    groups are refused only if they give almost every label. Groups that follow from one of the ``kept`` columns pass.
-    """
-    revealed, is_almost_all = revealed_by_groups(groups, labels)
-    if not revealed or any(_determines(column, groups) for column in kept):
-        return []
-    if not is_almost_all and explained_groups.are_explained(groups, X, labels):
-        return []
-    problem = f"the groups alone reveal {revealed}: {UNPROTECTED.replace('features', 'groups')}"
-    return [_question(f"{problem}; form the groups only from what may be public, or leave them out", "groups")]
 
 
 def check_copies(X: Any, y: Any, *, keep: Collection[str]) -> None:
@@ -176,9 +160,3 @@ def _index_of(X: Any) -> Floats | None:
     """Returns a frame's index as numbers, if it has a value twice."""
     has_repeats = getattr(getattr(X, "index", None), "has_duplicates", False)
     return X.index.factorize()[0].astype(np.float64) if has_repeats else None
-
-
-def _determines(column: npt.NDArray[Any], groups: Ids) -> bool:
-    """Returns whether a column has few values, and all rows with one value are in one group."""
-    values, first, place = np.unique(column, return_index=True, return_inverse=True)
-    return _ROWS_A_VALUE * len(values) <= len(groups) and bool((groups[first][place] == groups).all())

@@ -28,7 +28,6 @@ from p2p_labeldp.api.accountant import Accountant, about_known_seed, distinct_cl
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
 from p2p_labeldp.api.frames import check_row_order
-from p2p_labeldp.api.groups import BESIDE_GROUPS, check_given_minimum
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.conflicts import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
@@ -37,9 +36,10 @@ from p2p_labeldp.data.labels import MAX_CLASSES, RATINGS_RECIPE
 from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.defaults import LOSS_IF_ALL_STAY
 from p2p_labeldp.engines import population
-from p2p_labeldp.errors import ConfigurationError, check_number
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import central_release, early_warnings, mixed_columns
+from p2p_labeldp.experiment.grouped_clusters import check_given_minimum
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
@@ -242,7 +242,7 @@ def release_labels(
         >>> released.accountant.epsilon() <= 1.0
         True
     """
-    kind = own_mechanism.kind_of(mechanism)
+    kind = own_mechanism.kind_of(mechanism, needs_release=True)
     flip_name = "flip_probability" if flip is None else "flip"
     flip = one_value(flip=flip, flip_probability=flip_probability)
     if flip is not None and epsilon is not None:
@@ -279,8 +279,10 @@ def release_labels(
         group_names, cluster = class_values.distinct(groups, "groups")
         _one_each("groups", cluster, labels.size)
         if seed is None and minimum_size is not None:
-            check_given_minimum(np.bincount(cluster), minimum_size)
-        warn_of_unused(BESIDE_GROUPS, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
+            least = check_integer(minimum_size, "minimum_size", least=2)
+            check_given_minimum(np.bincount(cluster), least, field="minimum_size")
+        reason = "beside groups, which are the clusters; leave it out"
+        warn_of_unused(reason, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
         check_row_order(groups, X, "groups")
     if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
         warn_of_unused(

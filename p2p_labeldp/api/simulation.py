@@ -2,7 +2,6 @@
 
 import reprlib
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal, cast
 
@@ -15,14 +14,12 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import class_values, release_checks
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
-from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, check_given_minimum, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulated import Simulated as Simulated  # the reference documents it here
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS
-from p2p_labeldp.config.clusters import MINIMUM_SIZE
+from p2p_labeldp.common_settings import CLUSTERS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.errors import ConfigurationError
@@ -38,7 +35,6 @@ from p2p_labeldp.user_io.remedies import for_python
 
 type Engine = Literal["population", "virtual", "processes"]
 type Predictions = Literal["text", "as given"]
-_CLUSTER_KEYS = (CLUSTERS.key, CLUSTER_SIZE.key, MINIMUM_SIZE)
 
 
 @own_errors
@@ -54,7 +50,7 @@ def simulate(
     flip: float | None = None,
     flip_probability: float | None = None,
     mechanism: str | object | None = None,
-    groups: npt.ArrayLike | None = None,
+    groups: npt.ArrayLike | str | None = None,
     clusters: int | None = None,
     cluster_size: int | None = None,
     minimum_size: int | None = None,
@@ -92,14 +88,16 @@ def simulate(
         flip_probability: Another name of ``flip``.
         mechanism: A key from docs/optional/mechanisms.md, or your own class or object. Only ``resampling`` and
             ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
-        groups: Public cluster of each row of ``X``, shape (n,), matched by position. They must not depend on the
-            labels. They are not merged, so each needs ``policy.minimum_size`` rows (3) that are not held out. The
-            result numbers the groups that have peers from 0, in sorted order. Real peers find their cluster from their
-            features, so only ``population`` can separate equal rows, or take any groups of a large table. Default:
-            clusters of the features.
+        groups: Public cluster of each row, in place of ``clusters`` and ``cluster_size``: a value for each row, matched
+            by position, or the name of a column, which is then no feature. They must not depend on the labels. They are
+            not merged, so each needs ``policy.minimum_size`` rows (3) that are not held out. The result numbers the
+            groups that have peers from 0, in sorted order. Real peers find their cluster from their features, so only
+            ``population`` can separate equal rows, or take any groups of a large table. Default: clusters of the
+            features.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer members are merged. Default: 20.
+        minimum_size: Clusters with fewer members are merged, and smaller ``groups`` are refused. Default: 20, or 3
+            for ``groups``.
         tolerated_loss: Fraction of a cluster's members that may be missing. Default: 0.05, or for resampling 0.25 if
             ``conditions`` let peers leave.
         test_size: Fraction of rows that are held out to test the model. With 0, no accuracy is measured.
@@ -175,27 +173,14 @@ def simulate(
     )
 
     # Build the configuration from the data and the arguments.
-    unused = [change for change in changes if groups is not None and change.key in _CLUSTER_KEYS]
-    changes = [change for change in changes if change not in unused]
-    request = source.request(changes, "run", JobListener(), classes=classes, seed=run_seed)
+    request = source.request(changes, "run", JobListener(), classes=classes, groups=groups, seed=run_seed)
     resolved, table = request.settings, request.table
-    group_names: list[Any] = []
-    if groups is not None:
-        table, group_names = with_groups(table, groups, X, y, is_private=run_seed is None)
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)
-    if table is not None and run_seed is None:
+    if X is not None and run_seed is None:
         release_checks.check_copies(X, y, keep=resolved.config.data.keep)
-    clustered = None
-    if table is not None and groups is not None:
-        config, clustered = as_clusters(resolved.config, table, group_names, engine=engine, seed=run_seed)
-        request = replace(request, table=table).with_config(config)
-        for change in unused:
-            if resolved.is_private and change.key == MINIMUM_SIZE:
-                check_given_minimum(np.bincount(clustered.clusters), change.value)
-        warn_of_unused(BESIDE_GROUPS, **{change.name or change.key: change.value for change in unused})
 
-    run = experiment.run(request, engine=engine, seed=run_seed, kind=kind, clustered=clustered)
+    run = experiment.run(request, engine=engine, seed=run_seed, kind=kind)
 
     user_table = table or experiment.own_table(run.config)
     label_space = (user_table or experiment.split_of(run.config, seed=run_seed)).label_space
@@ -240,7 +225,7 @@ def _engine_for(resolved: Resolved, kind: Kind, engine: Engine | None) -> Engine
 
 
 def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant | None:
-    """Returns the privacy cost of a run; None if it released the true labels."""
+    """Returns the privacy cost of a run; None if it released the true labels, or if no entry can express it."""
     accountant = Accountant()
     feature_count = run.noisy.features.shape[1]
     if run.mechanism is not None and run.result.views:

@@ -6,6 +6,8 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import Any
 
+import numpy.typing as npt
+
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of
@@ -14,6 +16,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import configured_data
 from p2p_labeldp.experiment.listener import JobListener
 from p2p_labeldp.experiment.request import JobRequest
+from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.series.records import as_result
 from p2p_labeldp.sweeping.computing import runs, saved_runs, varied_tables
 from p2p_labeldp.sweeping.computing.plan import SweepPlan, plan_of
@@ -49,6 +52,8 @@ def sweep(
     *,
     vary: Mapping[str, Iterable[Any]],
     label: str | None = None,
+    groups: npt.ArrayLike | str | None = None,
+    mechanism: str | object | None = None,
     settings: Mapping[str, Any] | None = None,
     trials: int = grid.TRIALS,
     seed: int = 0,
@@ -64,6 +69,9 @@ def sweep(
         vary: The values of each varied setting, by a common name such as ``loss`` or by its key. The first setting is
             the horizontal axis of the figure.
         label: Name of the table's column that has the labels.
+        groups: Public cluster of each row, or the name of their column, as in ``simulate``.
+        mechanism: A key, or your own class or object, as in ``simulate``. With ``out``, give your own as
+            ``'FILE.py:NAME'``.
         settings: Fixed values of the configuration by their keys: ``{"data.peers": 60}``.
         trials: Number of runs of each combination.
         seed: Seed of the first trial. Each further trial takes the next number.
@@ -86,23 +94,28 @@ def sweep(
     if not isinstance(vary, Mapping) or not vary:
         raise ConfigurationError(f"{reprlib.repr(vary)} given; use {{'loss': [0, 0.1]}}, say", field="vary")
     varied = grid.varied_values(vary.items())
+    if out is not None and not isinstance(mechanism, str | None):
+        raise ConfigurationError("given, but saved runs cannot tell objects apart; give FILE.py:NAME", field="out")
     if isinstance(data, JobRequest):
         request: JobRequest = data
     else:
         source = data_arguments(None, None, data, label)
         if source.file is None and varied.keys() & {"data.name", "data.csv"}:
             raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
-        changes = [*changes_of(source.settings_beside(settings)), *grid.changes_at(varied)]
-        request = source.request(changes, "sweep", SweepListener(), seed=seed)
+        key = None if mechanism is None else own_mechanism.kind_of(mechanism).key
+        changes = [*changes_of(source.settings_beside(settings), mechanism=key), *grid.changes_at(varied)]
+        request = source.request(changes, "sweep", SweepListener(), groups=groups, seed=seed)
     listener = request.listener
     assert isinstance(listener, SweepListener)
 
     points = grid.Grid.of(request.settings, varied, seed=seed, trials=trials)
+    if request.table is not None:
+        varied_tables.refuse_for_given_rows(points)
     for prefix, config in varied_tables.each(points).items():
         with varied_tables.naming(prefix), listener.reading_table(prefix):
             request.with_config(config).check_table(prefix)
     with listener.step("checking the settings"):
-        plan = plan_of(points, engine, request)
+        plan = plan_of(points, engine, request, mechanism)
     directory = None if out is None else Path(out)
     try:
         with listener.running(plan):

@@ -122,7 +122,7 @@ def _training_words(options: CompareOptions, config: Config, *, mechanism: str, 
     source = options.source
     trained = with_value(config, "mechanism.kind", mechanism)
     words = run_command.of_data(source, options.table)
-    has_own_clusters = source.fixed and config.clusters == source.config.clusters
+    has_own_clusters = config.data.groups is not None or (source.fixed and config.clusters == source.config.clusters)
     replaced = ["mechanism.kind", "learner.method"]
     if not has_own_clusters:
         replaced.append("clusters.count")

@@ -28,7 +28,6 @@ def main(options: SweepOptions) -> None:
     request = JobRequest(
         settings=points.first,
         data_directory=options.data_dir,
-        mechanism=options.mechanism,
         command_line=quoted(["p2p-labeldp", *options.command_words]) if options.command_words else "",
         listener=screen,
     )
@@ -37,6 +36,7 @@ def main(options: SweepOptions) -> None:
             done = inspect.unwrap(sweep)(  # its decorator would reword the errors for Python
                 request,
                 vary=points.varied,
+                mechanism=options.mechanism,
                 trials=options.trials,
                 seed=options.seed,
                 engine=options.engine,

@@ -5,21 +5,19 @@ import reprlib
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, SETTINGS
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, GROUPS, SETTINGS
 from p2p_labeldp.config import spellings
 from p2p_labeldp.config.fields import walk
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.errors import ConfigurationError
 
-EXCLUSIVE = {
-    "mechanism.flip_probability": "mechanism.target_epsilon",
-    "mechanism.target_epsilon": "mechanism.flip_probability",
-    CLUSTERS.key: CLUSTER_SIZE.key,
-    CLUSTER_SIZE.key: CLUSTERS.key,
-    "data.name": "data.csv",
-    "data.csv": "data.name",
-}
-"""Pairs of keys that exclude each other: a typed value of one removes the other from the source."""
+_RIVALS = (
+    ("mechanism.flip_probability", "mechanism.target_epsilon"),
+    (CLUSTERS.key, CLUSTER_SIZE.key, GROUPS.key),
+    ("data.name", "data.csv"),
+)
+EXCLUSIVE = {key: tuple(other for other in keys if other != key) for keys in _RIVALS for key in keys}
+"""The keys that each key excludes: a typed value of it removes them from the source."""
 OVERRIDE_FORM = "use section.key=value, as in data.peers=100"
 _RULES = {key: field.rule for key, field in walk(Config)}
 
@@ -63,7 +61,7 @@ def parsed(override: str) -> ConfigChange:
 
 def as_options(overrides: Iterable[str]) -> list[str]:
     """Returns the words of a command that has these values of ``--set``, with the option of each common setting."""
-    options = {setting.key: setting.option for setting in SETTINGS}
+    options = {setting.key: setting.option for setting in (*SETTINGS, GROUPS)}
     words: list[str] = []
     for override in overrides:
         key, value, *_ = parsed(override)

@@ -27,7 +27,8 @@ class Clusters(Section, frozen=True, kw_only=True):
     """Smallest number of members of a cluster. A smaller cluster of KMeans is merged into the nearest one, and in a
     real round, a cluster in which fewer peers have joined takes no part. A cluster of 20 needs a flip probability of
     about 0.06 for epsilon = 1. Smaller clusters need much more noise. If ``size`` is below 20, the default of this key
-    is ``size`` instead."""
+    is ``size`` instead. Beside ``data.groups``, its default is ``policy.minimum_size``, and a smaller group is refused.
+    """
 
     size: Annotated[int | None, Whole(at_least=2)] = None
     """Number of members of each cluster, as with ``--cluster-size``. No cluster is smaller, and most have a few members
@@ -65,6 +66,24 @@ def check_one_of(size: object, count: object, *, count_name: str) -> None:
             " them out",
             field="clusters.size",
         )
+
+
+def beside_groups(value: object, *, field: str, groups_name: str) -> ConfigurationError:
+    """Returns the error for a number or a size of clusters beside groups, for which the user wrote ``groups_name``."""
+    problem = f"{value} given together with {groups_name}, but the groups are the clusters; leave one of them out"
+    return ConfigurationError(problem, field=field)
+
+
+def minimum_for_groups(least_of_peers: int) -> int:
+    """Returns the default of ``minimum_size`` beside groups. They are never merged, so only the peers' limit counts."""
+    return max(2, least_of_peers)
+
+
+def check_groups(clusters: Mapping[str, Any]) -> None:
+    """Refuses the values of the section that contradict ``data.groups``."""
+    for name in ("count", "size"):
+        if clusters.get(name) is not None:
+            raise beside_groups(clusters[name], field=f"clusters.{name}", groups_name="data.groups")
 
 
 def check_size(clusters: Mapping[str, Any]) -> None:

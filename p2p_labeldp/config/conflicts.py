@@ -9,9 +9,9 @@ import reprlib
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from p2p_labeldp.common_settings import CLUSTER_SIZE, FLIP
+from p2p_labeldp.common_settings import CLUSTER_SIZE, FLIP, GROUPS
 from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange, parsed
-from p2p_labeldp.config.clusters import MINIMUM_SIZE, check_one_of
+from p2p_labeldp.config.clusters import MINIMUM_SIZE, beside_groups, check_one_of
 from p2p_labeldp.config.column_lists import LEAVE_OUT
 from p2p_labeldp.config.entry_points import EntryPoint
 from p2p_labeldp.config.origins import GIVEN
@@ -24,7 +24,7 @@ def check_typed(changes: Sequence[ConfigChange], entry: EntryPoint) -> None:
     """Refuses two values for one key, and values for two keys that exclude each other."""
     by_key_first = sorted(changes, key=lambda change: bool(change.name))  # so that an error names the option
     for one, other in itertools.combinations(by_key_first, 2):
-        are_rivals = other.key == EXCLUSIVE.get(one.key)
+        are_rivals = other.key in EXCLUSIVE.get(one.key, ())
         if (one.is_varied or other.is_varied) and (are_rivals or one.key == other.key):
             varied, fixed = (one, other) if one.is_varied else (other, one)
             problem = f"it is varied, but {fixed.written} decides it too; leave one of them out"
@@ -53,10 +53,12 @@ def _typed_twice(one: ConfigChange, other: ConfigChange, entry: EntryPoint) -> C
 
 
 def _refuse_rivals(one: ConfigChange, other: ConfigChange, entry: EntryPoint) -> None:
-    if other.key in (FLIP.key, CLUSTER_SIZE.key):
+    if one.key == GROUPS.key or other.key in (FLIP.key, CLUSTER_SIZE.key):
         one, other = other, one
     name = one.name or one.key
     rival = other.name or ("--set " if entry.is_command else "") + other.key
+    if other.key == GROUPS.key:
+        raise beside_groups(one.value, field=name, groups_name=rival)
     if one.key == FLIP.key:
         raise flip_with_epsilon(name, rival)
     if one.key == CLUSTER_SIZE.key:
@@ -91,8 +93,9 @@ def _side_effects(resolved: Resolved) -> Iterator[tuple[ConfigChange, ConfigChan
     for change in resolved.changes:
         if change.value is None or change.key not in EXCLUSIVE:
             continue
-        if source.get(EXCLUSIVE[change.key]) is not None:
-            yield change, parsed(f"{EXCLUSIVE[change.key]}=none")
+        for rival in EXCLUSIVE[change.key]:
+            if source.get(rival) is not None:
+                yield change, parsed(f"{rival}=none")
         if change.key == CLUSTER_SIZE.key and (source.get(MINIMUM_SIZE) or 0) > resolved.config.clusters.minimum_size:
             yield change, ConfigChange(MINIMUM_SIZE, change.value)
 

@@ -12,6 +12,8 @@ TABLE_SUFFIXES = (
 """File name suffixes of tables. An argument with such a suffix is read as a table, not as a configuration."""
 ROWS_IN_PYTHON = ("own data", "public features")
 """The values of ``name`` if a Python caller has given the rows, with their labels or without."""
+GROUPS_IN_PYTHON = "(given as values)"
+"""The value of ``groups`` if a Python caller has given a group for each row."""
 
 
 class Data(Section, frozen=True, kw_only=True):
@@ -76,6 +78,11 @@ class Data(Section, frozen=True, kw_only=True):
     verify: Annotated[bool, Truth()] = True
     """Whether to refuse an image data file that differs from its official version. With false, such a file is used, and
     every result is marked ``unverified``."""
+
+    groups: Annotated[str | None, Text()] = None
+    """Name of a column of the table whose values are the clusters, as with ``--groups``. It replaces ``clusters.count``
+    and ``clusters.size``. The column is public, but it is a feature only if ``keep`` names it too; see
+    docs/guide/tables.md#use-your-own-clusters."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

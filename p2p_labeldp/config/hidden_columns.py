@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from p2p_labeldp.common_settings import GROUPS
 from p2p_labeldp.config.column_lists import KEEP, LABEL, LEAVE_OUT, as_list
 from p2p_labeldp.config.origins import GIVEN, ValueOrigin, with_value
 from p2p_labeldp.config.resolved import Resolved
@@ -153,7 +154,7 @@ def _unpublished_columns(resolved: Resolved, table: TablePreview, settled: set[s
     had = table.columns_among([saved.columns.label, *saved.columns.left_out])
     if saved.had_real_peers and len(public) == len(saved.columns.public):
         had = set(table.names)  # this is the peers' table, of which a learner need not know more than the public part
-    unpublished = had - public - settled
+    unpublished = had - public - settled - table.columns_among(_typed_names(resolved, GROUPS.key))
     if unpublished and not _protects_features(resolved):  # no protected cell may decide which columns are used
         unpublished -= table.left_out_anyway()  # so that an exact repeat has the same settings
     reason = "the saved run did not publish it"

@@ -26,7 +26,7 @@ class Mechanism(Section, frozen=True, kw_only=True):
     """For ``resampling``: probability that a peer replaces its label by another class, the same in every cluster. A
     probability of 0 gives no privacy. With K classes the maximum is (K - 1)/K, at which a flipped label is pure noise.
     Give either this key or ``target_epsilon``. By default, each cluster gets the probability that it needs for the
-    target."""
+    target. Your own variant gets it too, if its constructor has a parameter of this name."""
 
     target_epsilon: Annotated[float | None, Real(above=0)] = None
     """The epsilon to guarantee when nobody helps the learner. A smaller value protects better and needs more noise.
@@ -88,7 +88,7 @@ class Mechanism(Section, frozen=True, kw_only=True):
                 raise ConfigurationError(
                     f"has no effect with mechanism.kind {self.kind!r}; leave it out", field=f"mechanism.{key}"
                 )
-        if self.kind != "resampling" and self.flip_probability is not None:
+        if self.kind not in ("resampling", "own") and self.flip_probability is not None:
             raise ConfigurationError(
                 f"given with mechanism.kind {self.kind!r}, which has no flip probability; give a target epsilon",
                 field="mechanism.flip_probability",

@@ -121,7 +121,8 @@ def _copy(raw: Mapping[str, Any], depth: int = 8) -> dict[str, Any]:
     }
 
 
-def _apply(tree: dict[str, Any], change: ConfigChange) -> None:
+def _apply(root: dict[str, Any], change: ConfigChange) -> None:
+    tree = root
     *sections, name = change.key.split(".")
     for depth, section in enumerate(sections, start=1):
         tree = tree.setdefault(section, {})
@@ -131,9 +132,10 @@ def _apply(tree: dict[str, Any], change: ConfigChange) -> None:
         tree.pop(name, None)
         return
     tree[name] = change.value
-    if change.key in EXCLUSIVE:
-        excluded_name = EXCLUSIVE[change.key].rpartition(".")[2]
-        tree.pop(excluded_name, None)
+    for rival in EXCLUSIVE.get(change.key, ()):
+        section, _, rival_name = rival.partition(".")
+        if isinstance(root.get(section), dict):
+            root[section].pop(rival_name, None)
 
 
 def _respell(tree: dict[str, Any]) -> None:
@@ -157,6 +159,10 @@ def _built(tree: Mapping[str, Any], *, deployed: bool) -> Config:
     """Returns the configuration, with the defaults that depend on other keys."""
     config = msgspec.convert(tree, Config)
     config = pixels.settled(config, count_is_given="count" in tree.get("clusters", {}))
+    if config.data.groups is not None:
+        clusters.check_groups(tree.get("clusters", {}))
+        if "minimum_size" not in tree.get("clusters", {}):
+            config = with_value(config, clusters.MINIMUM_SIZE, clusters.minimum_for_groups(config.policy.minimum_size))
     if "tolerated_loss" in tree.get("mechanism", {}):
         return config
     default = tolerated_loss.default_for(config, deployed=deployed)

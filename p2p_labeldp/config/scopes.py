@@ -117,6 +117,10 @@ _NO_MASKS = ScopeNeed("updates without masks", lambda config, _: not config.upda
 _RESAMPLES = ScopeNeed("resampling without `permute`", lambda config, _: config.resamples, _LABELS - _COMPARE)
 _OWN_LIMITS = {"learner": "a deployed peer gets its limits from its owner, as options of `peer`"}
 _SIZES = {"measure": Wording("--sizes", python="sizes=") + " decides the clusters"}
+_OWN_CLUSTERS = {
+    "measure": _SIZES["measure"] + ", so leave it out",
+    **dict.fromkeys(("learner", "deploy"), "real peers find their clusters from their features, so leave it out"),
+}
 _ALL_MECHANISMS = {"compare": "a comparison runs all mechanisms; leave it out"}
 _POOL = {
     "audit": "an audit needs the same members in every round; remove the key, and set their number with "
@@ -137,6 +141,7 @@ SCOPES: dict[str, Scope] = {
     "data.label": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER), _TABLE)),
     **_each("data", "classes separator decimal encoding read sheet", Scope(_WITH_DATA, (_TABLE,))),
     **_each("data", "leave_out keep", Scope(_WITH_DATA, (_COLUMNS,))),
+    "data.groups": Scope(_RUN | _COMPARE, (_COLUMNS,), refused=_EVERYWHERE, advice=_OWN_CLUSTERS),
     "data.peers": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER),), instead=("exchange.quorum",)),
     "data.test_share": Scope(
         _WITH_DATA, (_OWN_ROWS, ScopeNeed("data other than the image sets", lambda config, _: not _has_images(config)))

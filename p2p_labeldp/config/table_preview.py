@@ -5,10 +5,10 @@ It refuses nothing, because the round reads the table again, and then says what 
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 
 from p2p_labeldp.config.column_lists import LEAVE_OUT
-from p2p_labeldp.config.data import Data
+from p2p_labeldp.config.data import GROUPS_IN_PYTHON, Data
 from p2p_labeldp.data.user_tables import Choices, read
 from p2p_labeldp.data.user_tables.choices import columns_named
 from p2p_labeldp.data.user_tables.files import pipes
@@ -62,4 +62,5 @@ def of(data: Data) -> TablePreview | None:
 
 def choices_of(data: Data) -> Choices:
     """Returns the options for reading the table of a configuration."""
-    return Choices(**{option.name: getattr(data, option.name) for option in fields(Choices)})
+    choices = Choices(**{option.name: getattr(data, option.name) for option in fields(Choices)})
+    return replace(choices, groups=None) if data.groups == GROUPS_IN_PYTHON else choices

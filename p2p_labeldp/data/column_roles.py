@@ -27,7 +27,8 @@ class ColumnRoles(msgspec.Struct, frozen=True, kw_only=True):
     label: str
     """Name of the column that the mechanism protects; empty if a learner was given none."""
     public: list[str]
-    """The columns whose true values the learner gets, and which ``noisy.csv`` has."""
+    """The columns whose true values the learner gets, and which ``noisy.csv`` has. Of a column of groups, it has
+    only the number of each row's cluster."""
     left_out: list[str]
     """The other columns, whether the user has left them out or the program."""
     trial_only: list[str] = []
@@ -35,9 +36,12 @@ class ColumnRoles(msgspec.Struct, frozen=True, kw_only=True):
     them out."""
 
     @classmethod
-    def of(cls, reading: TableReading, removed: Sequence[str] = ()) -> ColumnRoles:
-        """Returns the roles in a table that was read in this way, after some columns of a frame were ``removed``."""
-        public = dict.fromkeys(column.name for column in reading.columns)
+    def of(cls, reading: TableReading, removed: Sequence[str] = (), *, groups: str | None = None) -> ColumnRoles:
+        """Returns the roles in a table that was read in this way, after some columns of a frame were ``removed``.
+
+        The column of the ``groups`` is public even if it is no feature. It comes first, so that a cut list has it.
+        """
+        public = dict.fromkeys([*filter(None, [groups]), *(column.name for column in reading.columns)])
         unused = [name for name in reading.frame_names if name not in public]
         return cls(label=reading.label, public=list(public), left_out=[*removed, *unused])
 

@@ -13,9 +13,14 @@ import numpy as np
 
 from p2p_labeldp.data.clustering import Clustering, Floats, Ids, standardise
 from p2p_labeldp.data.feature_scaling import mean_and_scale
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
+from p2p_labeldp.user_io.remedies import Wording, with_options
 
 _WHY = "a real peer finds its cluster from its features and the centres in the learner's manifest"
+_AS_FEATURE = Wording(
+    "name their column with --keep too", python="add the groups to X as a column, or their name to data.keep"
+)
+_POPULATION = with_options("{}", "--engine population")
 
 
 def by_means(rows: Floats, clusters: Ids, *, rescale: bool = True) -> Clustering:
@@ -53,13 +58,17 @@ def exact(rows: Floats, clusters: Ids, *, most_centroids: int) -> Clustering:
             return clustering
         if (is_misplaced & is_centroid).any():
             raise ConfigurationError(
-                f"rows with equal features are in different groups, but {_WHY}; add the groups to X as a column, or use"
-                " engine='population'",
-                field="groups",
+                f"rows with equal features are in different groups, but {_WHY}; "
+                + _AS_FEATURE
+                + ", or use "
+                + _POPULATION,
+                field="data.groups",
+                code=TOO_LARGE_FOR_PEERS,
             )
         is_centroid |= is_misplaced
     raise ConfigurationError(
         f"{_WHY}, and these groups need more than the {most_centroids:,} centres that fit there with {rows.shape[1]}"
-        " features; use fewer rows or features, or engine='population'",
-        field="groups",
+        " features; use fewer rows or features, or " + _POPULATION,
+        field="data.groups",
+        code=TOO_LARGE_FOR_PEERS,
     )

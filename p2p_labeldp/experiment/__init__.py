@@ -30,7 +30,7 @@ Before a round:
 - ``suggested_clusters``: chooses the number of clusters for a table; ``default_count`` says when a configuration gets
   that number
 - ``round_clusters``: forms them with ``fitted_clusters``, and with ``division`` for equal rows; ``cluster_remarks``
-  says if they are much larger than the user asked for
+  says if they are much larger than the user asked for; ``grouped_clusters`` takes the user's groups instead
 - ``shared_work``: lets a series of runs share their rows, their clusters and the model without privacy
 
 The round and its result:

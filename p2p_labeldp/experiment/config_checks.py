@@ -4,6 +4,7 @@ import math
 from collections.abc import Sequence
 
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.common_settings import EPSILON
 from p2p_labeldp.config import Config, Updates, unused_keys
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.config.pipelines import not_for_labels
@@ -40,6 +41,14 @@ def with_kind(config: Config, kind: Kind | None) -> Config:
     if kind.key != kinds.OWN and kind != kinds.named(kind.key):
         raise ConfigurationError(f"this {kind.key!r} is not that of the table; use the key 'own'", field="kind")
     return with_value(config, "mechanism.kind", kind.key)
+
+
+def about_unused_epsilon(resolved: Resolved, kind: Kind | None) -> list[str]:
+    """Returns a warning if the user has given an epsilon to a variant that cannot follow it."""
+    if kind is None or kind.uses_epsilon or EPSILON.key not in resolved.given:
+        return []
+    problem = f"{resolved.names.get(EPSILON.key, EPSILON.key)} has no effect on the reports of {kind.name}"
+    return [f"{problem}; give its constructor a parameter flip_probability, or leave it out"]
 
 
 def check_supported(config: Config, engine: str) -> None:
@@ -255,6 +264,14 @@ def check_peers(config: Config, peers: int) -> None:
 
 def check_rows(config: Config, peers: int, engine: str) -> None:
     """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
+    if config.data.groups is None:  # ``grouped_clusters`` checks the size of each group
+        _check_rows_for_clusters(config, peers)
+    per_process = config.network.peers_per_process
+    needs_peers = bool(unused_keys.needing_peers(config, Use("run"), Resolved.guessed(config).given))
+    fitting.check_processes(engine, peers=peers, packed=per_process, most=MAX_PROCESSES, needs_peers=needs_peers)
+
+
+def _check_rows_for_clusters(config: Config, peers: int) -> None:
     minimum_size = config.clusters.minimum_size
     count = config.clusters.count
     if peers == config.data.peers and peers < minimum_size:
@@ -267,6 +284,3 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
             " use fewer clusters" + _OR_SMALLER,
             field="clusters.count",
         )
-    per_process = config.network.peers_per_process
-    needs_peers = bool(unused_keys.needing_peers(config, Use("run"), Resolved.guessed(config).given))
-    fitting.check_processes(engine, peers=peers, packed=per_process, most=MAX_PROCESSES, needs_peers=needs_peers)

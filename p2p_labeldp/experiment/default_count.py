@@ -45,7 +45,7 @@ def is_suggested(
     """
     config = resolved.config
     is_bare = not resolved.source.values  # a ``Config`` without its source cannot show which values were left open
-    if is_bare or CLUSTERS.key in resolved.given or config.clusters.size is not None:
+    if is_bare or CLUSTERS.key in resolved.given or config.clusters.size is not None or config.data.groups is not None:
         return False
     if resolved.source.is_table:
         return True

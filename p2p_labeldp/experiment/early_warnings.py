@@ -15,6 +15,7 @@ from p2p_labeldp.experiment.division import CHANCE_MARGIN
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size, smallest_roster_of
 from p2p_labeldp.experiment.smallest_roster import SmallestRoster
 from p2p_labeldp.mechanisms import kinds, masked_feature_sums, no_privacy, randomized_response
+from p2p_labeldp.mechanisms.interface import ClaimsBySize
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import epsilon_scale, round_guarantees
@@ -85,7 +86,7 @@ def _about_delta(config: Config, smallest: SmallestRoster, *, peers: int) -> lis
         return []
     if smallest.is_by_chance:
         return _about_bad_luck(config, smallest, peers=peers)
-    return about_smallest_cluster(smallest.members, peers=peers)
+    return about_smallest_cluster(smallest.members, peers=peers, has_groups=config.data.groups is not None)
 
 
 def _about_bad_luck(config: Config, smallest: SmallestRoster, *, peers: int) -> list[str]:
@@ -166,6 +167,9 @@ def _about_leaving(prepared: PreparedRun) -> Iterator[str]:
 
 def _about_epsilon(prepared: PreparedRun, sizes: Sequence[int], smallest: SmallestRoster) -> Iterator[str]:
     mechanism = prepared.config.mechanism
+    if isinstance(prepared.mechanism, ClaimsBySize):  # the target and the flips say nothing about its epsilon
+        yield "nothing proves that this mechanism protects labels; use a built-in mechanism for real labels"
+        return
     if mechanism.kind == kinds.OWN:
         yield "nothing checks the guarantee that this mechanism claims; use a built-in mechanism for real labels"
     if mechanism.kind == no_privacy.KIND.key:

@@ -71,6 +71,8 @@ def judge(
     rows = len(split.test_features)
     if model is None:
         return untested(prepared)
+    if math.isinf(epsilon) and prepared.kind.claim and prepared.local_round.seed is None:
+        epsilon = prepared.config.mechanism.target_epsilon or 1.0  # a variant that states none does not see these rows
     if not held_out_counts.can_test(rows, classes=len(split.label_space), epsilon=epsilon):
         return untested(prepared, TOO_FEW_ROWS)
     counts = training.count_held_out(prepared, model, epsilon)

@@ -22,12 +22,11 @@ class JobRequest:
 
     Args:
         settings: The configuration with its origins, and the seed.
-        table: The rows of a Python caller. Otherwise the configuration names the data.
+        table: A Python caller's rows, or a file's with the caller's groups. Otherwise the configuration names the data.
         removed_columns: The columns of the caller's frame that the ``table`` lacks, because they are left out.
         table_argument: The argument that has the data, if an open question about them is to name it.
         data_directory: Directory of the image data sets.
         configuration_name: The name or the path by which the user has chosen the configuration, if there is one.
-        mechanism: The text of ``--mechanism``, for a function that has no such argument.
         out: The directory of ``--out``, for a function that has no such argument.
         command_line: The command as it was typed, for a job that saves it.
         listener: Hears the notes and the progress.
@@ -41,7 +40,6 @@ class JobRequest:
     table_argument: str | None = None
     data_directory: str | None = None
     configuration_name: str | None = None
-    mechanism: str | None = None
     out: str | None = None
     command_line: str = ""
     listener: JobListener = field(default_factory=JobListener)

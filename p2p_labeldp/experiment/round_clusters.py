@@ -10,7 +10,14 @@ from p2p_labeldp.data import copies
 from p2p_labeldp.data.clustering import Clustered, Ids
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.engines import table as engine_table
-from p2p_labeldp.experiment import config_checks, division, fitted_clusters, shared_work, smallest_roster
+from p2p_labeldp.experiment import (
+    config_checks,
+    division,
+    fitted_clusters,
+    grouped_clusters,
+    shared_work,
+    smallest_roster,
+)
 from p2p_labeldp.experiment.division import PeerOrigin
 from p2p_labeldp.protocol import manifest_size
 
@@ -34,14 +41,17 @@ def form(
     public_seed: int,
     table_rows: int | None,
 ) -> RoundClusters:
-    """Returns the clusters of the training rows, which are fitted unless they are ``known``.
+    """Returns the clusters of the training rows, which are fitted unless they are given groups or ``known``.
 
     ``table_rows`` is as in ``PreparedRun``.
 
     Raises:
         ConfigurationError: There are too many for a manifest, or one is too large.
     """
-    if known is None:
+    has_peers = engine_table.named(engine).has_peers
+    if known is None and (split.train_groups is not None or config.data.groups is not None):
+        known = grouped_clusters.form(split, config, has_peers=has_peers)
+    elif known is None:
         known = _fit(split, config, origin=origin, engine=engine, seed=seed, public_seed=public_seed)
     else:
         config_checks.check_manifest(len(known.clustering.centroids), split, engine)
@@ -52,7 +62,6 @@ def form(
     if origin is PeerOrigin.INDEPENDENT and copies.exist(clustered.clustering):  # there can be more copies than rows
         sizes = copies.expected_sizes(clustered, config.exchange.quorum or rows)
     remedy = division.remedy_for_large_cluster(config, split, rows=rows)
-    has_peers = engine_table.named(engine).has_peers
     config_checks.check_largest_cluster(config, sizes.tolist(), has_peers=has_peers, remedy=remedy)
     if forced is None:
         return RoundClusters(clustered, sizes, "")

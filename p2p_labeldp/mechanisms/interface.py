@@ -79,6 +79,15 @@ class LabelMechanism(Protocol):
         ...
 
 
+@runtime_checkable
+class ClaimsBySize(Protocol):
+    """A user's variant, which has no pure guarantee. It can claim one against the learner for each size of cluster."""
+
+    def claim_at(self, size: int) -> tuple[float, float]:
+        """Returns its epsilon and delta in a cluster of so many members. Without a claim, epsilon is infinite."""
+        ...
+
+
 def summary_of(mechanism: LabelMechanism, **parameters: Any) -> dict[str, Any]:
     """Returns a mechanism's guarantee and number of classes, followed by its own ``parameters``."""
     return {"epsilon": mechanism.epsilon, "delta": 0.0, "num_classes": mechanism.num_classes, **parameters}

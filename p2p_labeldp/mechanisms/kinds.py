@@ -19,6 +19,7 @@ from p2p_labeldp.user_io.remedies import with_options
 RESAMPLING = "resampling"
 OWN = "own"
 CLAIMED = "claimed by {}, not proved"
+UNSTATED = "neither stated by {} nor proved"
 NOISY = "noisy labels"
 ONE_LABEL = "differ in one label"
 MethodCode = Literal["exact", "bound", "local", "own_noise", "encryption", "trusted", "unchanged", "claimed"]
@@ -45,6 +46,7 @@ class Kind:
         fits: The trust under which it is the best choice, as a condition; empty if it is never advised.
         by_peers: Whether peers can run it. Otherwise it needs the population engine.
         masked: Whether peers add up noise shares under masks. Colluding members may then be malicious.
+        uses_epsilon: Whether the target epsilon decides its noise. A user's variant can have a noise of its own.
         order: Position in a comparison. Mechanisms without a trusted party come first.
     """
 
@@ -63,6 +65,7 @@ class Kind:
     by_peers: bool = False
     masked: bool = False
     order: int = 65
+    uses_epsilon: bool = True
 
     @property
     def claim(self) -> str | None:

@@ -1,8 +1,9 @@
 """Loads a user's mechanism: ``module:object``, ``path/to/file.py:object``, or a class or object in Python.
 
 A mechanism with ``release`` (``LabelMechanism``) works everywhere. A class or function that creates one gets
-``num_classes`` and ``epsilon``. A mechanism with ``sample`` (``auditing.mechanism``) can only be audited and measured.
-A class or function that creates one gets ``flip_probability`` if it has a parameter of this name.
+``num_classes`` and ``epsilon``. A mechanism with ``sample`` (``auditing.mechanism``) works everywhere but
+in ``release_labels``, and ``variants`` runs it in a round. A class or function that creates one gets
+``flip_probability`` if it has a parameter of this name.
 
 Loading runs the user's code. Only an argument may lead here, never the content of a file. A missing file, module or
 object, and any failure of the user's code, is a ``ConfigurationError``.
@@ -29,7 +30,7 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError, check_number, r
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import Labels, Released
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.own_code import edited_code, own_files
+from p2p_labeldp.own_code import edited_code, own_files, variants
 from p2p_labeldp.user_io.signatures import signature
 
 FIELD = "--mechanism"
@@ -161,18 +162,13 @@ class _Claimed:
         raise ConfigurationError(f"{self.code} returned {fault}", field=FIELD)
 
 
-def kind_of(given: Any) -> Kind:
-    """Returns the ``Kind`` of a key of the table. Anything else is a user's mechanism, which must have ``release``."""
+def kind_of(given: Any, *, needs_release: bool = False) -> Kind:
+    """Returns the ``Kind`` of a key of the table. Anything else is a user's, with ``release`` or ``sample``."""
     if _is_key(given):
         with renaming_field({"mechanism.kind": FIELD}):
             return kinds.named(given)
     code = Code.of(given)
-    if not code.releases:
-        raise ConfigurationError(
-            f"{code} needs a method release(labels, clusters, *, count, rng); sample is only for audit and measure",
-            field=FIELD,
-        )
-    return Kind(
+    kind = Kind(
         key=kinds.OWN,
         name=code.name,
         trusted="a curator",
@@ -181,6 +177,24 @@ def kind_of(given: Any) -> Kind:
         create=partial(_Claimed, code),
         explanation=f"the mechanism is {code.name} (digest of its source: {code.digest}); its labels can be true ones",
         order=80,
+    )
+    if code.releases:
+        return kind
+    if needs_release or not (inspect.isroutine(code.found) or hasattr(code.found, "sample")):
+        other = (
+            "; sample is only for simulations and audits" if needs_release else ", or classes and sample(labels, rng)"
+        )
+        raise ConfigurationError(f"{code} needs a method release(labels, clusters, *, count, rng){other}", field=FIELD)
+    takes_flip = code.takes("flip_probability")
+    variant = variants.VariantCode(str(code), partial(load, code), partial(blaming, code), takes_flip)
+    return replace(
+        kind,
+        trusted="not stated",
+        against="the learner alone",
+        releases=kind.releases if takes_flip else "labels with its own noise, whatever the target epsilon is",
+        create=partial(variants.SampledClusters, variant),
+        settings=("flip_probability",) if takes_flip else (),
+        uses_epsilon=takes_flip,
     )
 
 

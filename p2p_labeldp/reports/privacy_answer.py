@@ -194,6 +194,8 @@ def statements(result: Result) -> list[PrivacyClaim]:
     local = claims.local
     if learner is None:
         return [PrivacyClaim("There is no guarantee", "no cluster took part, so no label was released")]
+    if math.isinf(learner.epsilon) and result.claim:
+        return [PrivacyClaim("There is no guarantee", f"an epsilon is {result.claim}")]
     if math.isinf(learner.epsilon):
         return [PrivacyClaim("The labels are not private", "the learner can learn them")]
     answer = [] if result.seed is None else [seeded(result.seed, "labels")]

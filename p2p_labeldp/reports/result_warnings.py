@@ -46,7 +46,7 @@ def due(result: Result) -> list[Caution]:
     claims = decided(result)
     return [
         *_about_the_guarantee(result, claims),
-        *_about_delta(result, claims),
+        *(() if result.claim else _about_delta(result, claims)),  # no setting changes a claimed delta
         *_limits(result, claims),
         *_about_the_round(result),
     ]
@@ -72,6 +72,8 @@ def _about_the_guarantee(result: Result, claims: Claims) -> Iterator[Caution]:
             text="No cluster took part, so there is no guarantee.",
             remedy="Find out why too few participants joined, and run the round again.",
         )
+    elif math.isinf(learner.epsilon) and result.claim:
+        pass  # a variant that states no epsilon has the first warning
     elif math.isinf(learner.epsilon):
         yield Caution(
             code="no-privacy",

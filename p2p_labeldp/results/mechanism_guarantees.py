@@ -14,7 +14,7 @@ from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, MaskedSum
 from p2p_labeldp.config import Mechanism
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.mechanisms import kinds, masked_counts
-from p2p_labeldp.mechanisms.interface import LabelMechanism
+from p2p_labeldp.mechanisms.interface import ClaimsBySize, LabelMechanism
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums, squared_sensitivity
@@ -42,6 +42,12 @@ def of_labels(kind: Kind, chosen: Mechanism, num_classes: int) -> LabelMechanism
     """
     if kind.create is None:
         raise ConfigurationError(f"{kind.key!r} given; use `run` or simulate() for it", field="mechanism.kind")
+    if chosen.flip_probability is not None and "flip_probability" not in kind.settings:
+        raise ConfigurationError(
+            f"{chosen.flip_probability} given, but {kind.name} takes none; that needs a class with sample, whose"
+            " constructor has a parameter flip_probability",
+            field="mechanism.flip_probability",
+        )
     settings = {key: getattr(chosen, key) for key in kind.settings}
     with renaming_field({"epsilon": "mechanism.target_epsilon"} | {key: f"mechanism.{key}" for key in settings}):
         mechanism: LabelMechanism = kind.create(num_classes=num_classes, epsilon=chosen.target_epsilon, **settings)
@@ -54,7 +60,29 @@ def guarantees(
     """Returns two lists: the guarantee of each cluster, and the guarantee against each adversary."""
     if isinstance(mechanism, MaskedFeatureSums):
         return feature_sums.guarantees(mechanism, sizes)
+    if isinstance(mechanism, ClaimsBySize):
+        return _claims_of_variant(kind, mechanism, sizes)
     return of_clusters(mechanism, sizes), of_views(mechanism, sizes, kind)
+
+
+def _claims_of_variant(
+    kind: Kind, variant: ClaimsBySize, sizes: Sequence[int]
+) -> tuple[list[ClusterResult], list[ViewResult]]:
+    """A variant's claim is about an adversary that sees only the reports, so it says nothing about colluders.
+
+    Its clusters get no flip probability, because readers of a result would apply the formulas of resampling to it.
+    """
+    clusters = [
+        ClusterResult(id=i, size=size, flip_probability=None, epsilon=epsilon, delta=delta, local_epsilon=math.inf)
+        for i, (size, (epsilon, delta)) in enumerate(zip(sizes, map(variant.claim_at, sizes), strict=True))
+    ]
+    epsilon, delta = max(one.epsilon for one in clusters), max(one.delta for one in clusters)
+    words = (kinds.UNSTATED if math.isinf(epsilon) else kinds.CLAIMED).format(kind.name)
+    view = partial(ViewResult, method=words, method_code="claimed")
+    return clusters, [
+        view(view=LEARNER, epsilon=epsilon, delta=delta),
+        view(view=EVERYBODY, epsilon=math.inf, delta=0.0),
+    ]
 
 
 def of_clusters(mechanism: LabelMechanism, sizes: Sequence[int]) -> list[ClusterResult]:
@@ -91,7 +119,10 @@ def of_views(mechanism: LabelMechanism, sizes: Sequence[int], kind: Kind) -> lis
 def ledger_entry(
     kind: Kind, mechanism: AnyMechanism, views: Sequence[ViewResult], *, features: int
 ) -> MaskedSums | PureRelease | None:
-    """Returns an accountant's entry for a release with these guarantees; None if it has no privacy."""
+    """Returns an accountant's entry for a release with these guarantees; None if it has no privacy.
+
+    No entry can express a claim at a delta above 0, so that gives None too.
+    """
     if isinstance(mechanism, MaskedFeatureSums):
         if mechanism.num_classes == 2:
             features *= 2  # a risk model sums up to two derived features per feature
@@ -101,7 +132,7 @@ def ledger_entry(
     epsilons = {view.view: view.epsilon for view in views}
     alone = epsilons[LEARNER]
     everyone = epsilons[EVERYBODY]
-    if math.isinf(alone):
+    if math.isinf(alone) or any(view.delta for view in views):
         return None
     return PureRelease(
         mechanism=kind.key,

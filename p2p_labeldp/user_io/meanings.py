@@ -165,6 +165,7 @@ MEANINGS = (
         "cluster k clusters:k clusters:n clusters:number",
         fallback="cluster_size",
     ),
+    SettingMeaning("groups data.groups", "the given cluster of each row", "group group_by clusters:groups"),
     SettingMeaning(
         "minimum_size clusters.minimum_size policy.minimum_size",
         "the size of the smallest cluster",

@@ -13,7 +13,7 @@ from sklearn.preprocessing import scale
 from support import depth
 
 from p2p_labeldp import ConfigurationError, load, release_labels, run, simulate
-from p2p_labeldp.api.release_checks import about_groups
+from p2p_labeldp.data.user_tables.disclosure.revealing_groups import about_groups
 from p2p_labeldp.errors import PrivacyError
 
 pd = pytest.importorskip("pandas")
@@ -170,12 +170,6 @@ def test_the_verdict_on_a_poor_model_names_the_groups_and_a_notebook_no_option()
     assert "--clusters" not in simulate(X=X, y=Y, clusters=1, seed=0)._repr_html_()
 
 
-@pytest.mark.parametrize("name", ["clusters", "minimum_size"])
-def test_the_arguments_of_k_means_have_no_effect(name):
-    with pytest.warns(UserWarning, match=f"{name} has no effect beside groups"):
-        check_clusters(simulate(X=X, y=Y, groups=GROUPS, **{name: 3}))
-
-
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -187,6 +181,9 @@ def test_the_arguments_of_k_means_have_no_effect(name):
         ({"groups": [1, *GROUPS[1:].tolist()]}, "groups: numbers and texts are mixed"),
         ({"groups": ["alone", *GROUPS[1:]], "test_size": 0}, r"groups: a cluster needs 3 .*\['alone'\]; join"),
         ({"groups": IDS, "data": "iris", "X": None, "y": None}, "groups: given with data"),
+        ({"groups": IDS, "clusters": 3}, "clusters: 3 given together with groups"),
+        ({"groups": IDS, "cluster_size": 20}, "cluster_size: 20 given together with groups"),
+        ({"groups": IDS, "minimum_size": 20, "seed": 0}, "minimum_size: 20 given, but the smallest of the groups"),
         ({"clusters": IDS}, "clusters: .* as groups="),
         ({"clusters": KMeans()}, r"clusters: .* groups=KMeans\(...\).fit_predict\(X\)"),
         ({"model": GradientBoostingClassifier()}, r"model: .*LabelDPClassifier.* predict, as .*#your-own-model"),
@@ -198,7 +195,7 @@ def test_a_wrong_argument_gets_its_remedy(arguments, message):
 
 
 def test_a_group_can_be_too_large_for_real_peers(monkeypatch):
-    monkeypatch.setattr("p2p_labeldp.api.groups.MAX_CLUSTER_SIZE", 29)
+    monkeypatch.setattr("p2p_labeldp.experiment.grouped_clusters.MAX_CLUSTER_SIZE", 29)
     with pytest.raises(ConfigurationError, match="the group 'clinic east' has 30 peers"):
         simulate(X=X, y=Y, groups=GROUPS, test_size=0, engine="processes")
 

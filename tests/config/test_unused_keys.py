@@ -40,6 +40,7 @@ VALUES = {
         "peers": 60,
         "test_share": 0.3,
         "verify": False,
+        "groups": "a",
     },
     "clusters": {"count": 2, "minimum_size": 10, "size": 25, "pixels": True},
     "topology": {"kind": "ring", "degree": 4, "path": "edges"},

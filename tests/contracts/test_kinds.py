@@ -81,10 +81,8 @@ class NoEpsilon:
 class WithDelta(Mine):
     delta = 0.1
 
-class Samples:
+class Idle:
     classes = 2
-    def sample(self, labels, rng):
-        return labels
 
 class Meddles(Mine):
     def release(self, labels, clusters, *, count, rng):
@@ -276,7 +274,7 @@ def test_a_configuration_cannot_load_code(capsys, tmp_path, kind):
         ("Raises", "mine.py:Raises raised KeyError: 'label' (mine.py, line "),
         ("NoEpsilon", "NoEpsilon.epsilon: None given"),
         ("WithDelta", "mine.py:WithDelta states a delta"),
-        ("Samples", "mine.py:Samples needs a method release("),
+        ("Idle", "mine.py:Idle needs a method release("),
     ],
 )
 def test_a_faulty_mechanism_is_refused_in_one_line(capsys, name, line):

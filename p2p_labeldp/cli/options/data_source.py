@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli.output.answers import options_of, refuse_given
-from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON
+from p2p_labeldp.common_settings import CLUSTER_SIZE, CLUSTERS, EPSILON, GROUPS
 from p2p_labeldp.config import Config, protection, sources
 from p2p_labeldp.config.changes import ConfigChange, parsed
 from p2p_labeldp.config.data import TABLE_SUFFIXES
@@ -73,6 +73,10 @@ Clusters = Annotated[
 ]
 ClusterSize = Annotated[
     int | None, typer.Option(metavar="S", help="Clusters of S members or a few more. Replaces --clusters.")
+]
+Groups = Annotated[
+    str | None,
+    typer.Option(metavar="COLUMN", help="A public column whose values are the clusters. Replaces --clusters."),
 ]
 Epsilon = Annotated[
     float | None, typer.Option(metavar="E", help="Target epsilon against the learner. Default: as configured, or 1.")
@@ -246,6 +250,11 @@ class TableOptions:
         if self.classes is not None:
             values["classes"] = list(class_lists.names_in(self.classes))
         return {name: values[name] for name in _READING if values[name] not in (None, [])}
+
+
+def groups_change(column: str | None) -> ConfigChange:
+    """Returns the option ``--groups`` for the resolver."""
+    return ConfigChange(GROUPS.key, column, GROUPS.option)
 
 
 def kind_of(mechanism: str | None) -> Kind | None:

@@ -76,6 +76,7 @@ class CompareOptions(Options):
     ] = None
     trials: Annotated[int, typer.Option(metavar="N", help="Runs of each mechanism, 2 to 1000.")] = 10
     seed: data_source.Seed = None
+    groups: data_source.Groups = None
     overrides: data_source.Overrides = None
     data_dir: data_source.DataDir = None
     as_json: Annotated[bool, typer.Option("--json", help="Print the comparison as one JSON object.")] = False
@@ -104,6 +105,7 @@ class CompareOptions(Options):
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options. Of ``--epsilons``, it has the smallest."""
         more = [*self.settings.changes(), ConfigChange(EPSILON.key, min(self.epsilon_list, default=None), "--epsilons")]
+        more.append(data_source.groups_change(self.groups))
         return self.table.subject(
             self.configuration, seed=self.seed, overrides=self.overrides, command="compare", more=more
         )
@@ -139,7 +141,7 @@ USAGE = Usage(
         headings={
             "The comparison": "--epsilon --epsilons --trials --mechanism --seed --dask",
             "The round": "--peers --cluster-size --clusters --adversary --model --set --data-dir",
-            "Your own table": f"--label --csv --classes {data_source.READING_OPTIONS}",
+            "Your own table": f"--label --csv --classes --groups {data_source.READING_OPTIONS}",
             "Output": "--out --json --quiet --verbose",
         },
         common="--label --epsilon --epsilons --out --peers --cluster-size --adversary --model --trials",

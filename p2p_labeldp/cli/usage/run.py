@@ -28,7 +28,8 @@ cluster agrees on who still takes part.
 To run your own table, give its file and name the column to protect with --label; `look` first shows how the table is
 read. The number of clusters is then suggested from the features alone. Otherwise give a configuration: one of the names
 that `p2p-labeldp configs` lists, or the path of a TOML file. The directory of a saved run repeats it, with its seed and
-engine. Larger clusters have a smaller delta and need less noise, and --cluster-size chooses their size.
+engine. Larger clusters have a smaller delta and need less noise, and --cluster-size chooses their size. --groups
+takes the clusters from a public column of your table instead.
 
 A run on your own table takes its random choices from the operating system, and a bundled data set uses seed 0. A seed
 is for tests: anyone who knows it can compute every flip, so it protects no label. With a seed, --verbose also follows
@@ -78,6 +79,7 @@ class RunOptions(Options):
     ] = engines.DEFAULT
     mechanism: data_source.Mechanism = None
     seed: data_source.Seed = None
+    groups: data_source.Groups = None
     overrides: data_source.Overrides = None
     data_dir: data_source.DataDir = None
     out: Annotated[
@@ -97,6 +99,7 @@ class RunOptions(Options):
     def source(self) -> data_source.Subject:
         """The configuration or table, with the settings of all options."""
         more = [ConfigChange("mechanism.kind", self.kind and self.kind.key, "--mechanism"), *self.settings.changes()]
+        more.append(data_source.groups_change(self.groups))
         return self.table.subject(self.configuration, seed=self.seed, overrides=self.overrides, more=more)
 
     @cached_property
@@ -110,8 +113,9 @@ class RunOptions(Options):
         source = self.source
         if self.suggest and not source.has_table:
             raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
-        if self.suggest and source.config.clusters.size is not None:
-            raise ConfigurationError("given, but --cluster-size decides the clusters; leave one out", field="--suggest")
+        for option, value in (("--cluster-size", source.config.clusters.size), ("--groups", source.config.data.groups)):
+            if self.suggest and value is not None:
+                raise ConfigurationError(f"given, but {option} decides the clusters; leave one out", field="--suggest")
         with renaming_field(source.options):
             engines.named(self.engine)
             check_watchable(self.dashboard, self.engine)
@@ -129,7 +133,7 @@ USAGE = Usage(
                 "--peers --cluster-size --clusters --epsilon --flip --adversary --model --loss --mechanism --set"
                 " --engine --seed --data-dir"
             ),
-            "Your own table": f"--label --csv --classes --suggest {data_source.READING_OPTIONS}",
+            "Your own table": f"--label --csv --classes --groups --suggest {data_source.READING_OPTIONS}",
             "Output": "--out --dashboard --json --quiet",
         },
         common="--label --peers --cluster-size --epsilon --flip --adversary --model --loss --engine --out",

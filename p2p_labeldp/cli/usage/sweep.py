@@ -47,6 +47,7 @@ class SweepOptions(Options):
     jobs: Annotated[int, typer.Option(metavar="N", help="Number of local worker processes.")] = 1
     dask: answers.Dask = None
     mechanism: data_source.Mechanism = None
+    groups: data_source.Groups = None
     overrides: data_source.Overrides = None
     data_dir: data_source.DataDir = None
     out: Annotated[str | None, typer.Option(metavar="DIR", help="Directory for runs.csv and the figure.")] = None
@@ -60,7 +61,7 @@ class SweepOptions(Options):
         varied = grid.varied_values(map(_name_and_values, self.vary))
         kind = data_source.kind_of(self.mechanism)
         more = [ConfigChange("mechanism.kind", kind and kind.key, "--mechanism"), *self.settings.changes()]
-        more += grid.changes_at(varied)
+        more += [data_source.groups_change(self.groups), *grid.changes_at(varied)]
         first = self.table.subject(
             self.configuration, seed=self.seed, overrides=self.overrides, command="sweep", more=more
         )
@@ -89,7 +90,7 @@ USAGE = Usage(
             "The sweep": "--vary --trials --seed --engine --jobs --dask",
             "The round": "--peers --cluster-size --clusters --epsilon --flip --adversary --model --loss --mechanism"
             " --set --data-dir",
-            "Your own table": f"--label --csv --classes {data_source.READING_OPTIONS}",
+            "Your own table": f"--label --csv --classes --groups {data_source.READING_OPTIONS}",
             "Output": "--out --json --quiet --verbose",
         },
         common="--vary --trials --label --peers --engine --jobs --out",

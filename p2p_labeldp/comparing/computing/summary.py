@@ -110,6 +110,10 @@ def _row(kind: Kind, trials: Sequence[Trial]) -> Compared:
     if kind.claim and math.isfinite(worst["local_epsilon"]):  # it claims to need no curator
         kind = dataclasses.replace(kind, trusted="nobody", against="everybody")
     text = explanations.guarantee(worst["epsilon"], worst["delta"], against=kind.against, neighbours=kind.neighbours)
+    if kind.claim and math.isinf(worst["epsilon"]):
+        kind, text = dataclasses.replace(kind, against="nobody"), f"an epsilon is {kinds.UNSTATED.format(kind.name)}"
+    elif kind.claim:
+        text = f"{kind.claim}: {text}"
     return Compared(
         key=kind.key,
         name=kind.name,
@@ -122,7 +126,7 @@ def _row(kind: Kind, trials: Sequence[Trial]) -> Compared:
         against=kind.against,
         trusted=kind.trusted,
         releases=kind.releases,
-        guarantee=f"{kind.claim}: {text}" if kind.claim else text,
+        guarantee=text,
         method=scores[0].method,
         converged=all(score.converged for score in scores),
         deployable=kind.by_peers,

@@ -35,6 +35,7 @@ class Split:
         verified: False if the files differ from the published ones. Then results must say ``unverified``.
         feature_names: Names of the features, if they have any.
         train_groups: The public group of each peer, shape (n,), if the user has chosen the clusters.
+        group_names: The user's value for each group, by its index.
     """
 
     train_features: npt.NDArray[np.float64]
@@ -46,6 +47,7 @@ class Split:
     verified: bool = True
     feature_names: tuple[str, ...] | None = None
     train_groups: npt.NDArray[np.int64] | None = None
+    group_names: tuple[object, ...] = ()
 
 
 def load(

@@ -19,6 +19,7 @@ from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import unescaped, without_invisible
 
 READ = "data.read"
+GROUPS = "data.groups"
 HIDDEN_ROWS = "hidden rows"
 """Stands for the hidden rows of a workbook in ``--leave-out`` and ``--keep``."""
 UNLABELLED_ROWS = "rows without a label"
@@ -49,6 +50,7 @@ class Choices:
         read: Replacements for cell texts, and column types: ``COLUMN:TEXT=REPLACEMENT``, ``COLUMN:TEXT=`` for a missing
             value, ``COLUMN:number`` or ``COLUMN:category``.
         sheet: Sheet of a workbook, by name.
+        groups: The column whose values are the clusters. It is a feature only if ``keep`` has its whole name.
     """
 
     classes: tuple[str, ...] | None = None
@@ -59,6 +61,7 @@ class Choices:
     keep: tuple[str, ...] = ()
     read: tuple[str, ...] = ()
     sheet: str | None = None
+    groups: str | None = None
 
     def __post_init__(self) -> None:
         if isinstance(classes := cast("object", self.classes), str):

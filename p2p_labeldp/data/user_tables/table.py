@@ -20,7 +20,7 @@ from p2p_labeldp.data.user_tables.choices import (
     column_choices,
     kept_by_name,
 )
-from p2p_labeldp.data.user_tables.columns import feature_columns, label_column, missing_codes
+from p2p_labeldp.data.user_tables.columns import feature_columns, group_column, label_column, missing_codes
 from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
@@ -147,6 +147,7 @@ def _examine(
 
     ``removed`` has further columns of these rows, which are only searched for the codes of people.
     """
+    groups = group_column.checked_name(rows, choices, label=label, removed=removed)
     options = column_choices(choices.read, rows).get(label)
     about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=options, place=rows.place)
     kept = label_column.labelled_rows(cells, classes=choices.classes, choice=options or ColumnChoice())
@@ -158,7 +159,7 @@ def _examine(
             f"{counted(labelled, 'row')} with a label; {MIN_ROWS} or more are needed, and a useful "
             "model needs several hundred"
         )
-    features = _features(rows, taking_part, kept, label=label, choices=choices)
+    features = _features(rows, taking_part, kept, label=label, choices=group_column.for_features(choices, rows, groups))
     findings = [*notes, *about_labels.findings, *features.findings]
     if features.columns:
         whole = taking_part
@@ -194,6 +195,8 @@ def _examine(
         findings=result.findings,
         kept=kept_by_name(choices, rows),
     )
+    if groups is not None:
+        table = table.with_groups(*group_column.read(rows, groups, choices, kept), groups)
     return replace(result, table=table, labelled=np.isin(np.arange(len(rows)), kept))
 
 
@@ -223,6 +226,7 @@ def from_arrays(
     keep: tuple[str, ...] = (),
     leave_out_unlabelled: bool = False,
     removed: Any = None,
+    groups: str | None = None,
 ) -> UserTable:
     """Builds a table from arrays as in scikit-learn: X of shape (n, d) and y of shape (n,).
 
@@ -234,6 +238,7 @@ def from_arrays(
         keep: As in ``Choices``. The columns of an array are called x0, x1 and so on.
         leave_out_unlabelled: Whether the caller has confirmed that rows without a label take no part.
         removed: A data frame of the columns that were left out. They still show whether a person has several rows.
+        groups: The column of a data frame whose values are the clusters.
 
     Raises:
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
@@ -256,7 +261,7 @@ def from_arrays(
             label = unique([*rows.names, label])[0][-1]  # a feature can be called y
             labelled_table = replace(rows, names=[*rows.names, label], columns=[*rows.columns, Cells.of(cells)])
             label_column.refuse_row_as_names(labelled_table, label=label)
-            choices = Choices(classes=classes, decimal=".", keep=keep)
+            choices = Choices(classes=classes, decimal=".", keep=keep, groups=groups)
             notes = [*second_header.about_frame(labelled_table), *lost]
             result = _examine(
                 rows,

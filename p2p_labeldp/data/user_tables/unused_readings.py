@@ -41,7 +41,8 @@ def warn(
     """
     unsettled = {finding.column for finding in findings if finding.open}
     summaries = {column.name: column for column in columns if column.name not in unsettled}
-    about_read = _about_read(choices.read, rows, summaries)
+    groups = table.group_column if table else None  # it has the replacements, although it is no feature
+    about_read = _about_read(choices.read, rows, {name: one for name, one in summaries.items() if name != groups})
     about_numbers = dict(_about_kept_numbers(choices, rows, summaries))
     answered = release_questions.columns_in_question(table) if table and about_numbers else set()
     answered |= {str(finding.column) for finding in findings if finding.kind == MISSING_CODE}

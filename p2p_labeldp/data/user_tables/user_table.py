@@ -1,7 +1,9 @@
 """A user's table once it has been read, and its split into training rows and held-out rows."""
 
 import math
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -20,6 +22,9 @@ from p2p_labeldp.randomness import Stream
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 
 NAME = "own data"
+_ABOUT_GROUPS = (
+    "the clusters are the given groups, which are public: the guarantee holds only if no label was used to form them"
+)
 
 
 @fills_added_fields
@@ -38,6 +43,8 @@ class UserTable:
         findings: All notes, for the user's screen only: they can name lines and single labels.
         groups: Index of each row's public group, shape (n,), if the user has chosen the clusters.
         kept: The columns that may be public whatever they reveal; see ``release_questions``.
+        group_names: The value of each group, by its index. Only errors name them, and no result keeps them.
+        group_column: The column that has the groups; None if they were given as values.
     """
 
     features: npt.NDArray[np.float64]
@@ -50,6 +57,8 @@ class UserTable:
     findings: tuple[Finding, ...] = ()
     groups: npt.NDArray[np.int64] | None = None
     kept: frozenset[str] = frozenset()
+    group_names: tuple[Any, ...] = ()
+    group_column: str | None = None
 
     def __len__(self) -> int:
         return len(self.labels)
@@ -58,6 +67,11 @@ class UserTable:
     def worded_notes(self) -> tuple[str, ...]:
         """The ``notes`` with their words for each reader; see ``remedies``."""
         return worded_notes(self.notes, self.findings)
+
+    def with_groups(self, groups: npt.NDArray[np.int64], names: Sequence[Any], column: str | None = None) -> UserTable:
+        """Returns the table with a group for each row, as an index into the ``names``."""
+        notes = (*self.notes, _ABOUT_GROUPS)
+        return replace(self, groups=groups, group_names=tuple(names), group_column=column, notes=notes)
 
     def split(
         self, *, seed: int, test_share: float, peers: int | None = None, rows: npt.NDArray[np.int64] | None = None
@@ -85,4 +99,5 @@ class UserTable:
             name=NAME,
             feature_names=self.names,
             train_groups=None if self.groups is None else self.groups[train],
+            group_names=self.group_names,
         )

@@ -78,7 +78,10 @@ def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: 
         reason = "no cluster took part, so no label was released."
         return TextSection(TITLE, [Marked(Tone.WARNING, "No guarantee:", reason)])
     if math.isinf(claims.learner.epsilon):
-        return TextSection(TITLE, [Marked(Tone.BAD, "None:", f"the learner can learn the labels. {PUBLIC_FEATURES}")])
+        reason = f"the learner can learn the labels. {PUBLIC_FEATURES}"
+        if result.claim:
+            reason = f"an epsilon is {result.claim}. {_about_other_data(result)}"
+        return TextSection(TITLE, [Marked(Tone.BAD, "None:", reason)])
 
     protections = [one for one in privacy_answer.protections(result) if verbose or _is_essential(one, claims)]
     parts: list[Part] = [SMALLER_IS_BETTER.format("label") if result.seed is None else seeded(result.seed)]
@@ -170,7 +173,7 @@ def _about_local(claims: Claims, claim: str, verbose: bool) -> str:
     if claims.curator:
         return "There is no local epsilon: a trusted curator sees the true labels."
     if local is None or math.isinf(local.epsilon):
-        return NO_LOCAL
+        return "No local epsilon is claimed." if claim else NO_LOCAL
     if claim:
         return "The last row is the claimed local epsilon."
     if not verbose:

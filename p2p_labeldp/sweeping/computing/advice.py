@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from p2p_labeldp.common_settings import ADVERSARY, CLUSTER_SIZE, CLUSTERS, EPSILON, FLIP, CommonSetting
-from p2p_labeldp.config.changes import parsed
+from p2p_labeldp.common_settings import ADVERSARY, CLUSTER_SIZE, EPSILON, CommonSetting
+from p2p_labeldp.config.changes import EXCLUSIVE, parsed
 from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.experiment import loss_remedy
@@ -25,8 +25,6 @@ from p2p_labeldp.user_io.remedies import Wording, with_options
 
 _LOST_REPORTS = "lost-reports"
 _STRICTER_THAN_REAL = "low-tolerated-loss"
-_RIVALS = {EPSILON: FLIP.key, CLUSTER_SIZE: CLUSTERS.key}
-"""The key that cannot be given together with an advised setting."""
 
 
 class _Words(NamedTuple):
@@ -201,7 +199,7 @@ def _how_to_set(
     grid: Grid, setting: CommonSetting, value: Any, affected: Sequence[Point], finished: Sequence[Point]
 ) -> str:
     """Says how this sweep gets the value. Returns nothing if one of its varied values helps already."""
-    rivals = [setting.key, _RIVALS.get(setting, "")]
+    rivals = [setting.key, *EXCLUSIVE.get(setting.key, ())]
     varied = next((key for key in rivals if key in grid.varied), None)
     if varied is not None and _has_unaffected_value(grid, varied, affected, finished):
         return ""

@@ -60,7 +60,10 @@ class SweepPlan(NamedTuple):
         config = resolved.config
         peers = config.data.peers or self.training_rows[_with_all_rows(config).data]
         count = config.clusters.count
-        if config.clusters.size is not None:
+        table = self.table_for(config)
+        if table is not None and table.group_names:
+            count = len(table.group_names)
+        elif config.clusters.size is not None:
             count = max(1, peers // config.clusters.size)
         elif resolved.source.is_table and "clusters.count" not in resolved.given:
             count = suggested_clusters.count_for(peers, config.clusters.minimum_size)
@@ -77,14 +80,15 @@ class SweepPlan(NamedTuple):
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()
 
 
-def plan_of(grid: Grid, engine: str | None, request: JobRequest) -> SweepPlan:
+def plan_of(grid: Grid, engine: str | None, request: JobRequest, mechanism: object = None) -> SweepPlan:
     """Returns the plan, or refuses a point whose settings do not suit each other."""
-    table, code, directory = request.table, request.mechanism or "", request.data_directory
+    table, directory = request.table, request.data_directory
     engine = grid.default_engine() if engine is None else engine
     experiment.check_engine(engine)
     warnings = grid.check_keys(engine)
-    kind = own_mechanism.kind_of(code) if code else None
-    fingerprint = own_mechanism.fingerprint(code) if kind and kind.claim else ""
+    kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
+    fingerprint = own_mechanism.fingerprint(own_mechanism.Code.of(mechanism)) if kind and kind.claim else ""
+    warnings += config_checks.about_unused_epsilon(grid.first, kind)
     plan = SweepPlan(grid, engine, kind, directory, tables={}, digests={}, training_rows={})
     classes = {}
     for point in grid.points():
@@ -97,6 +101,8 @@ def plan_of(grid: Grid, engine: str | None, request: JobRequest) -> SweepPlan:
                 digest = hashlib.sha256(repr((split.feature_names, engine, fingerprint, versions())).encode())
                 for array in (split.train_features, split.train_labels, split.test_features, split.test_labels):
                     digest.update(array.tobytes())
+                if (own := plan.tables[whole.data]) is not None and own.groups is not None:
+                    digest.update(own.groups.tobytes())  # of all rows, because each seed holds out others
                 plan.digests[whole.data] = digest.hexdigest()
                 classes[whole.data] = len(split.label_space)
                 plan.training_rows[whole.data] = len(split.train_labels)

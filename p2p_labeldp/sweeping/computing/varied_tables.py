@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from p2p_labeldp.common_settings import GROUPS
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.grid import Grid
 from p2p_labeldp.config.origins import value_of
@@ -15,11 +16,23 @@ _SAME_TABLE = ("data.peers", "data.test_share", "data.verify")
 
 def prefix(grid: Grid, config: Config) -> str:
     """Returns the words that begin a sentence about the table of a point. They are empty if all have the same table."""
-    keys = [key for key in grid.varied if key.startswith("data.") and key not in _SAME_TABLE]
+    keys = _reading_keys(grid)
     if config.data.csv is None or not keys:
         return ""
     named = " and ".join(f"{name_of(key)} {value_of(config, key)!r}" for key in keys)
     return f"with {named}: "
+
+
+def _reading_keys(grid: Grid) -> list[str]:
+    return [key for key in grid.varied if key.startswith("data.") and key not in _SAME_TABLE]
+
+
+def refuse_for_given_rows(grid: Grid) -> None:
+    """Refuses to vary how a table is read, if the caller's rows or groups have made one table for all points."""
+    has_file = grid.first.config.data.csv is not None  # otherwise, only the groups have any effect
+    if keys := [key for key in _reading_keys(grid) if has_file or key == GROUPS.key]:
+        problem = f"{keys[0]} given, which needs a table in a file, and its groups by the name of their column"
+        raise ConfigurationError(f"{problem}; or run one sweep for each value", field="vary")
 
 
 def each(grid: Grid) -> dict[str, Config]:

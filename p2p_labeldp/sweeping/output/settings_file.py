@@ -42,7 +42,11 @@ def _fixed_settings(grid: Grid) -> dict[str, Any]:
     """Returns the settings that all points share, if they were given, differ from the default, or are always listed."""
     first = grid.first
     listed = {*first.given, *changed(first.config), *_ALWAYS_LISTED} - grid.varied.keys()
-    if first.config.clusters.size is not None or (first.source.is_table and CLUSTERS.key not in first.given):
+    if (
+        first.config.clusters.size
+        or first.config.data.groups
+        or (first.source.is_table and CLUSTERS.key not in first.given)
+    ):
         listed.discard(CLUSTERS.key)  # the number then follows from the data
     fixed = {key: value_of(first.config, key) for key in KEYS if key in listed}
     for point in grid.points():

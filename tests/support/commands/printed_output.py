@@ -51,7 +51,7 @@ def last_of_each(overrides):
     kept = {}
     for override in overrides:
         key, _, value = override.partition("=")
-        for replaced in (key, None if value == "none" else EXCLUSIVE.get(key)):
+        for replaced in (key, *(() if value == "none" else EXCLUSIVE.get(key, ()))):
             kept.pop(replaced, None)
         kept[key] = override
     return list(kept.values())

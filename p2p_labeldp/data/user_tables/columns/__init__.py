@@ -1,6 +1,7 @@
 """Decides how each column of texts is converted to numbers, or asks the user.
 
 - ``feature_columns`` and ``label_column``: make these decisions; ``decisions``: their input and result
+- ``group_column``: reads the column whose values are the clusters
 - ``identifier_columns``: finds the columns that only number the rows
 - ``number_columns`` reads numbers, and ``missing_codes`` finds those that mean "missing", such as 999;
   ``number_formats`` parses them, and ``decimal_signs`` tells 1.5 from 1,5

@@ -20,12 +20,17 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.choices import REPEATED_PEOPLE
+from p2p_labeldp.data.user_tables.choices import GROUPS, REPEATED_PEOPLE
 from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.columns import missing_codes
 from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, label_like_columns, published_cells
+from p2p_labeldp.data.user_tables.disclosure import (
+    disclosure_warnings,
+    label_like_columns,
+    published_cells,
+    revealing_groups,
+)
 from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, about_personal, question_about
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import (
     is_contact,
@@ -64,8 +69,12 @@ def error_for(findings: Sequence[Finding]) -> UnsettledTable:
 
 
 def refuse(findings: Iterable[Finding], *, field: str | None = None) -> None:
-    """Raises the findings that stop a release, if there are any. ``field`` replaces the one that they name."""
-    questions = [replace(one, open=True, field=field or one.field) for one in findings if one.stops_release]
+    """Raises the findings that stop a release, if there are any. ``field`` is the argument with the table."""
+    questions = [
+        replace(one, open=True, field=one.field if one.field == GROUPS else field or one.field)
+        for one in findings
+        if one.stops_release
+    ]
     if questions:
         error = error_for(questions)
         error.code = BEFORE_RELEASE
@@ -101,7 +110,7 @@ def about_kept(table: UserTable) -> list[str]:
 
 
 def of_table(table: UserTable, *, are_measurements: bool = False) -> list[Finding]:
-    """Returns all findings on a table: those of its reader, and what its features reveal about its labels.
+    """Returns all findings on a table: those of its reader, and what its features and groups reveal about labels.
 
     If the features ``are_measurements``, as a study defines them, none is taken for a running number.
     """
@@ -117,7 +126,7 @@ def of_table(table: UserTable, *, are_measurements: bool = False) -> list[Findin
     by_cells = () if table.reading is None else published_cells.personal(table.reading.columns, table.features)
     personal = [question_about([name], about_personal(name), kept=table.kept) for name in by_cells if name not in named]
     revealing = _revealing(table.features, table.names, table.labels, sources, table.kept)
-    return [*table.findings, *personal, *numbering, *revealing]
+    return [*table.findings, *personal, *numbering, *revealing, *revealing_groups.of_table(table)]
 
 
 def columns_in_question(table: UserTable) -> set[str]:

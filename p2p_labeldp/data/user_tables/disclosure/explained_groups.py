@@ -41,12 +41,12 @@ _ABOVE_CHANCE = 0.1  # least distance of that average from the group's share of 
 _AT_THE_BORDER = 5  # rows of other classes that may lie among the members, because a cluster borders on others
 
 
-def are_explained(groups: Ids, X: Any, labels: _Labels) -> bool:
+def are_explained(groups: Ids, features: Any, labels: _Labels) -> bool:
     """Returns whether revealing groups look like clusters of the features, either standardised or as they are."""
     try:
-        rows = np.asarray(X, dtype=np.float64).reshape(len(groups), -1)
+        rows = np.asarray(features, dtype=np.float64).reshape(len(groups), -1)
         return any(_are_clusters(rows, groups, labels, rescale=rescale) for rescale in (True, False))
-    except TypeError, ValueError, ConfigurationError:  # with groups, X may have strings and missing values
+    except TypeError, ValueError, ConfigurationError:  # with groups, features may have strings and missing values
         return False
 
 
