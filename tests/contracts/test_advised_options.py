@@ -29,6 +29,7 @@ NOT_KEYS = {"learner.key", "learner.yaml", "learner.jsonl", "clusters.table"}  #
 
 ANYONE = "*"
 DEPLOYING = "deploy learner manifest open_round()"
+WITHOUT_SIMULATED_PEERS = f"compare compare() LabelDPClassifier() release_labels() {DEPLOYING}"
 EXCEPTIONS = {
     "it is no message, but SQL, markup, a pattern or the command line of a process": [
         ("data.user_tables.files.csv_reader.parse", "sep=", ANYONE),
@@ -112,6 +113,8 @@ EXCEPTIONS = {
     "an earlier check refuses the same with another remedy, or the case cannot arise": [
         ("engines.processes.fitting.check_processes", "--engine engine=", f"compare compare() {DEPLOYING}"),
         ("experiment.config_checks.check_supported", "--engine engine=", f"compare compare() {DEPLOYING}"),
+        ("data.given_clusters._POPULATION", "--engine engine=", WITHOUT_SIMULATED_PEERS),
+        ("experiment.grouped_clusters._refuse_large_groups", "--engine engine=", WITHOUT_SIMULATED_PEERS),
         ("experiment.config_checks._MINIMUM_SIZE", "clusters.minimum_size", "measure"),
         ("mechanisms.kinds.named", "--mechanism mechanism=", f"verify account() federate() run() sweep() {DEPLOYING}"),
         ("mechanisms.kinds.named", "--mechanism", "account federate"),
