@@ -165,7 +165,12 @@ MEANINGS = (
         "cluster k clusters:k clusters:n clusters:number",
         fallback="cluster_size",
     ),
-    SettingMeaning("groups data.groups", "the given cluster of each row", "group group_by clusters:groups"),
+    SettingMeaning(
+        "groups data.groups",
+        "the given cluster of each row",
+        "group group_by clusters:groups",
+        otherwise="only `run`, `sweep` and `compare` take your own clusters",
+    ),
     SettingMeaning(
         "minimum_size clusters.minimum_size policy.minimum_size",
         "the size of the smallest cluster",

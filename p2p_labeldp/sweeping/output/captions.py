@@ -40,7 +40,9 @@ def cautions(sweep: SweepRecord) -> Iterator[str]:
         yield f"{single} of {len(sweep.rows)} rounds had a single cluster, where resampling learns nothing."
     exposed = {point.settings.get("mechanism.kind") or "these settings" for point in points if point.exposes_labels}
     if exposed:
-        yield f"With {' or '.join(sorted(exposed))}, some party can see true labels."
+        is_own = sweep.engine == "population" and has_unproved_points(sweep)  # nobody knows who sees its labels
+        effect = "no local epsilon is claimed" if is_own else "some party can see true labels"
+        yield f"With {' or '.join(sorted(exposed))}, {effect}."
     changing = sweep.changing_defaults.items()
     names = ("deadlines" if ".deadlines." in key else f"{name_of(key)} ({_span(ends, key)})" for key, ends in changing)
     if changing:
