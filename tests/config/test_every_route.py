@@ -88,7 +88,7 @@ def expected_values(entry, route, found):
 
 
 def routes(entry, use, values, saved):
-    if entry.name == "run()" and "clusters.size" not in values:
+    if entry.name == "run()" and not values.keys() & {"clusters.size", "data.groups"}:
         values = {"clusters.count": 2} | values  # it takes a finished configuration, and chooses nothing
     if entry.takes_data("nothing"):
         yield from (Route("nothing", {}, values, by_name) for by_name in (False, True))

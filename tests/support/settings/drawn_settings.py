@@ -22,8 +22,10 @@ _WORKBOOK = {"data.csv": "people.xlsx", "data.label": "ill", "data.sheet": "peop
 _DATA = (TABLE, TABLE, _WORKBOOK, {"data.name": "breast-cancer"})
 _IMAGES = {"data.name": "mnist"}
 """Used only for keys that need them, because the noise of ten classes takes long to plan."""
+_GROUPED = {"data.csv": "grouped.csv", "data.label": "ill", "data.groups": "town"}
+"""Used only for its own key, which excludes most keys of the clusters."""
 
-_KEYS_OF_DATA = {key for data in _DATA for key in data}
+_KEYS_OF_DATA = {key for data in (*_DATA, _GROUPED) for key in data}
 
 _VALUES = {
     "data.classes": [["yes", "no"]],
@@ -84,6 +86,7 @@ def write_files(patch):
     """Adds the files that drawn settings can name to the workspace."""
     people = workspace.people()
     plain_workbook.workbook("people.xlsx", {"people": ([list(people), *people.to_numpy().tolist()], "D121")})
+    people.assign(town="Upton").to_csv("grouped.csv", index=False)  # one group reaches every drawn minimum size
     Path("links.txt").write_text("".join(f"{peer} {peer + 1}\n" for peer in range(_PEERS - 1)), encoding="utf-8")
     tiny_images.install(patch)
     tiny_images.write(Path("images"))
@@ -143,6 +146,8 @@ def _data_for(key, rng, use):
     def suits(data):
         return SCOPES[key].includes(config_of(data), use)
 
+    if key == "data.groups":
+        return _GROUPED
     return _IMAGES if suits(_IMAGES) and not any(map(suits, _DATA)) else rng.choice(_DATA)
 
 
