@@ -45,7 +45,7 @@ def _for_private_run(source: data_source.Subject) -> list[str]:
     """
     resolved = source.resolved
     if not source.has_table:
-        return source.changes
+        return list(source.changes)
     changes = [*source.changes, *(replacement.override for _, replacement in conflicts.displaced(resolved))]
     if not resolved.trial_only:
         return changes
