@@ -16,6 +16,7 @@ NAVIGATION = {
         "docs/guide/guarantees",
         "docs/guide/simulate",
         "docs/guide/measure",
+        "docs/guide/variants",
         "docs/guide/deploy",
         "docs/guide/people",
         "docs/guide/come-and-go",

@@ -1,4 +1,4 @@
-"""Resampling as a class that runs many rounds at once. Copy it, change a step, and let the audit judge your variant.
+"""Resampling as a class that runs many rounds at once. The audit recognises it, and estimates its epsilon.
 
     p2p-labeldp audit --cluster-size 16 --trials 100000 --mechanism examples/extending/variant.py:Variant
 

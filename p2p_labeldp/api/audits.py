@@ -320,7 +320,7 @@ def _of_samples(
 ) -> dict[str, Any]:
     """Checks the contract of a user's mechanism with ``sample``, and then attacks it."""
     own = own_mechanism.load(code, flip_probability=flip)
-    claimed: Any = getattr(own, "flip_probability", None)
+    claimed: Any = getattr(own, "flip_probability", flip if code.takes("flip_probability") else None)
     if flip is not None and claimed != flip:
         raise ConfigurationError(
             f"{flip} given, but the flip probability of {code} is {claimed}", field="flip_probability"

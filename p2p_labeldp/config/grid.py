@@ -53,6 +53,11 @@ def varied_values(given: Iterable[tuple[str, Any]]) -> dict[str, list[Any]]:
     return varied
 
 
+def fixed_mechanism(key: str | None, varied: Mapping[str, Sequence[Any]]) -> str | None:
+    """Returns the ``key`` of a given mechanism, unless it is the user's class and is varied, beside built-in ones."""
+    return None if key == "own" and key in varied.get("mechanism.kind", ()) else key
+
+
 def changes_at(varied: Mapping[str, Sequence[Any]], point: Point | None = None) -> list[ConfigChange]:
     """Returns the values of a point for the resolver; by default those of the first."""
     values = point or [values[0] for values in varied.values()]

@@ -48,7 +48,7 @@ from p2p_labeldp.experiment.config_checks import ENGINES, with_kind
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
 from p2p_labeldp.experiment.preparation import PreparedRun, prepare
 from p2p_labeldp.experiment.run_experiment import Run, accuracy, run, save_run
-from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
+from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.experiment.training import baseline_accuracies
 
 __all__ = [
@@ -57,7 +57,6 @@ __all__ = [
     "NoProgress",
     "PreparedRun",
     "Progress",
-    "Release",
     "Run",
     "accuracy",
     "baseline_accuracies",

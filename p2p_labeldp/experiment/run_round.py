@@ -8,10 +8,9 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
-from typing import Any, Protocol
+from typing import Protocol
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.views import PERMUTE
@@ -266,20 +265,6 @@ class LazyEvents:
 
     def __iter__(self) -> Iterator[Event]:
         return self.generate()
-
-
-Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
-"""Maps the true labels of one cluster, shape (s,), to the labels that its members report."""
-
-
-def released(prepared: PreparedRun, release: Release) -> NoisyReports:
-    """Applies ``release`` to the true labels of each cluster, and returns the results as reports. No round is run."""
-    labels = prepared.local_round.labels
-    reported = np.empty(len(labels), dtype=np.int64)
-    for cluster in range(len(prepared.sizes)):
-        members = np.flatnonzero(prepared.clusters == cluster)
-        reported[members] = release(labels[members])
-    return prepared.reported(reported)
 
 
 add_former_names(__name__)  # migration: pickles name definitions that were here

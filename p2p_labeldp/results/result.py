@@ -223,8 +223,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     ``report`` when all peers are done. On the virtual engine, these four are in simulated seconds. A real learner gives
     only ``total``."""
     messages: int | None
-    """Requests and replies that the peers sent; null where there are none. Up to version 0.15.0, a simulation added the
-    learner's. A real learner counts only its own, and gives null after a restart, which loses the count."""
+    """Requests and replies that the peers sent; null where there are none. A real learner counts only its own, and
+    gives null after a restart, which loses the count."""
     bytes: int | None
     """Size of these messages; null without a real network, or if ``messages`` is."""
     config_hash: str

@@ -192,8 +192,3 @@ def test_an_impossible_method_is_refused_in_one_line(command, why, capsys):
     line = capsys.readouterr().err.splitlines()[-1]
     assert "learner.method: " in line
     assert why in line
-
-
-def test_risks_are_refused_for_reports_of_a_users_function():
-    with pytest.raises(ConfigurationError, match="cannot correct"):
-        experiment.accuracy(config.load("breast-cancer", [RISK]), seed=0, release=lambda labels: labels)

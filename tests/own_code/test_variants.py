@@ -2,13 +2,14 @@
 
 import json
 import math
+import re
 import warnings
 from pathlib import Path
 
 import numpy as np
 import pytest
 
-from p2p_labeldp import ConfigurationError, compare, release_labels, simulate, sweep
+from p2p_labeldp import ConfigurationError, account, audit, compare, measure, release_labels, simulate, sweep
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import load
 from p2p_labeldp.experiment import prepare
@@ -123,6 +124,32 @@ def test_the_series_take_the_class():
     assert not swept.advice
     [row] = [row for row in compare("breast-cancer", mechanism="v.py:Fixed", trials=2, seed=0).rows if row.key == "own"]
     assert (row.epsilon, row.against) == (math.inf, "nobody")
+
+
+@pytest.mark.slow
+def test_a_sweep_sets_the_class_beside_resampling(capsys):
+    both = sweep("breast-cancer", vary={"mechanism": ["resampling", "own"]}, mechanism="v.py:Neighbour", trials=1)
+    alone = [simulate("breast-cancer", mechanism=one, seed=0) for one in ("resampling", "v.py:Neighbour")]
+    assert [row["accuracy"] for row in both.rows] == [done.result.accuracy.private for done in alone]
+    assert [row["epsilon_proved"] for row in both.rows] == [True, False]
+    text = said(capsys, "sweep", "--vary=mechanism=resampling,own", "--mechanism=v.py:Neighbour", "--trials=1")
+    assert "Where a guarantee is stated: against the learner alone, epsilon is up to 1" in text
+    assert "--engine virtual" not in text
+
+
+@pytest.mark.slow
+def test_measure_has_the_scores_of_simulate_and_the_epsilon_of_resampling():
+    found = measure(sizes=[16], flip=0.1, trials=500, mechanism="v.py:Neighbour")
+    done = simulate("breast-cancer", cluster_size=16, flip=0.1, mechanism="v.py:Neighbour", seed=0)
+    assert found.rows[0].accuracy_runs[0] == done.result.accuracy.private
+    assert round(account(cluster_size=16, flip=0.1).epsilon, 2) == 0.84
+    assert re.search(r"resampling .*\n.* 0\.842 ", repr(found))
+
+
+@pytest.mark.medium
+def test_an_audit_gives_its_flips_to_a_class_that_keeps_them_under_another_name():
+    bounds = [audit(cluster_size=4, flip=flip, trials=2000, mechanism="v.py:Neighbour") for flip in (0.05, 0.5)]
+    assert bounds[0].epsilon_lower > 1 > bounds[1].epsilon_lower  # the true ones are 2.9 and 0
 
 
 def test_an_epsilon_that_the_class_cannot_follow_gets_a_warning(capsys):

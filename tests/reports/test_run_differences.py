@@ -29,7 +29,7 @@ def test_only_differing_settings_come_first_and_a_key_that_is_left_out_has_its_d
     conditions = [{}, {"message_loss": 0.2, "delay": 0.0}, {"message_loss": 0.4}]
     first, *others = run_differences.rows([with_sections(lossy, conditions=one) for one in conditions])
     assert first == ("conditions.message_loss", "0.0", "0.2", "0.4")
-    assert [name for name, *_ in others[:3]] == ["Reported", "Duration", "Messages"]
+    assert [name for name, *_ in others[:4]] == ["Training method", "Reported", "Duration", "Messages"]
 
 
 def test_a_private_run_shows_no_seed_no_directory_and_no_correction(lossy):

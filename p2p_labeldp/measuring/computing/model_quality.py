@@ -10,7 +10,6 @@ from typing import Any
 
 import numpy as np
 
-from p2p_labeldp import experiment
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy
 from p2p_labeldp.experiment import PreparedRun, run_round, training
 from p2p_labeldp.learning import convergence, erm
@@ -21,19 +20,11 @@ ACCURACY_ROUNDS = 5
 """Number of runs whose accuracy is averaged. Each has its own seed, and so its own split, clusters and flips."""
 
 
-def measured(
-    prepare: Callable[[int], PreparedRun],
-    release: Callable[[int], experiment.Release | None],
-    *,
-    seed: int,
-) -> dict[str, Any]:
+def measured(prepare: Callable[[int], PreparedRun], *, seed: int) -> dict[str, Any]:
     """Returns the fields of ``Row`` about the models: their accuracy and AUC, their method, and whether they converged.
 
-    A run that gives no model is counted, and left out of the means.
-
-    Args:
-        prepare: Returns the round of a seed, for the population engine.
-        release: Returns a user's mechanism for a seed, or None if the engine runs the round.
+    ``prepare`` returns the round of a seed, for the population engine. A run that gives no model is counted, and left
+    out of the means.
     """
     trials = []
     sizes = []
@@ -45,11 +36,7 @@ def measured(
         for offset in range(ACCURACY_ROUNDS):
             own_seed = (seed + offset) % 2**64
             prepared = prepare(own_seed)
-            own = release(own_seed)
-            if own is None:
-                noisy = run_round.play(prepared, run_round.NoProgress()).noisy
-            else:
-                noisy = run_round.released(prepared, own)
+            noisy = run_round.play(prepared, run_round.NoProgress()).noisy
             sizes += prepared.sizes.tolist()
             lost_clusters += len(prepared.sizes) - len(np.unique(noisy.clusters))
             if not len(noisy.labels):

@@ -19,8 +19,8 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import published_bounds, shuffle
 from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.auditing.audit import default_delta
-from p2p_labeldp.auditing.observations import Array
 from p2p_labeldp.config import config_hash
+from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.data.clustering import Clustered, Clustering, Ids
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.data.datasets.split import image_order
@@ -55,7 +55,7 @@ def measure(
     with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
         record = _audited(question, audit, playing)
     engine, peers, mechanism = question.measured
-    record |= _of_models(question, size, record.get("flip_probability"), audit.progress)
+    record |= _of_models(question, size, audit.progress)
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
     record["least_p_value"] = min(record["conformance"].values(), default=None)
     record["small_clusters"] = audit.small_clusters
@@ -73,7 +73,7 @@ def measure(
 def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[str], None] = silent) -> Row:
     """Returns a saved row with its own audit, and with the models that these settings give."""
     size = row.cluster_size
-    record = _of_models(settings, size, row.flip_probability, lambda text: progress(f"size {size}: {text}"))
+    record = _of_models(settings, size, lambda text: progress(f"size {size}: {text}"))
     renewed = msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
     if settings.divides_equal_rows(size):  # only the version shows that these models are not those of undivided rows
         renewed = msgspec.structs.replace(renewed, version=__version__)
@@ -144,12 +144,12 @@ def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]
     return audit.of_stated(mechanism) | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
 
 
-def _of_models(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:
-    """Returns the fields ``OF_MODELS`` that have a value. Only a user's mechanism needs the audited ``flip``."""
+def _of_models(settings: MeasureSettings, size: int, show: Callable[[str], None]) -> dict[str, Any]:
+    """Returns the fields ``OF_MODELS`` that have a value."""
     loss = settings.tolerated_loss_at(size)
     record: dict[str, Any] = {"tolerated_loss": loss, "runs_without_model": 0}
     with shared_work.sharing():
-        record |= _accuracy(settings, size, flip, show)
+        record |= _accuracy(settings, size, show)
     if record["runs_without_model"]:
         assert loss is not None  # all peers report unless some leave
         remedy = suggested_run.remedy_for_losses(settings.config, size, loss)
@@ -157,13 +157,13 @@ def _of_models(settings: MeasureSettings, size: int, flip: float | None, show: C
     return record
 
 
-def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Callable[[str], None]) -> dict[str, Any]:
+def _accuracy(settings: MeasureSettings, size: int, show: Callable[[str], None]) -> dict[str, Any]:
     """Returns the fields of ``Row`` about accuracy and AUC, or the reason why there are none."""
     if not settings.accuracy:
         return {}
     config = settings.config
     table = settings.table
-    kind = settings.kind
+    kind = settings.kind if settings.code is None else own_mechanism.kind_of(settings.code)
     peers, held_out = _count_rows(settings)
     if size > peers:
         return {"no_accuracy": f"the data have only {peers:,} rows for training, {TOO_FEW_ROWS}"}
@@ -172,6 +172,8 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
     if not held_out:
         return {"no_accuracy": "no rows are held out to test a model; set data.test_share above 0"}
     sized = suggested_run.config_for(config, size, settings.tolerated_loss_at(size))
+    if kind is not None and not kind.uses_epsilon:  # a variant with its own noise, which a run would give no flips
+        sized = with_value(sized, "mechanism.flip_probability", None)
     has_whole_image_set = config.data.name in IMAGE_SETS and config.data.peers is None
     image_clusters: Clustered | None = None  # in the order of the published files
     run_numbers = itertools.count(1)
@@ -189,7 +191,7 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None, show: Ca
             image_clusters = _reordered(fitted, np.argsort(image_order(peers, seed)))
         return prepared
 
-    return model_quality.measured(prepare, lambda seed: _release(settings, size, flip, seed), seed=settings.seed)
+    return model_quality.measured(prepare, seed=settings.seed)
 
 
 def _count_rows(settings: MeasureSettings) -> tuple[int, int]:
@@ -200,18 +202,3 @@ def _count_rows(settings: MeasureSettings) -> tuple[int, int]:
 
 def _reordered(clustered: Clustered, order: Ids) -> Clustered:
     return Clustered(clustering=clustered.clustering, clusters=clustered.clusters[order])
-
-
-def _release(settings: MeasureSettings, size: int, flip: float | None, seed: int) -> experiment.Release | None:
-    """Returns a function that applies the user's mechanism to one cluster's labels; None without ``sample``."""
-    code = settings.code
-    if code is None or settings.kind is not None:
-        return None
-    own = own_mechanism.load(code, flip_probability=flip)
-    rng = np.random.default_rng([seed, size, 1])
-
-    def release(labels: Array) -> Array:
-        with own_mechanism.blaming(code):
-            return np.asarray(own.sample(labels[None, :].astype(np.int64), rng)[0])
-
-    return release

@@ -6,5 +6,6 @@
 - ``figures``: chooses the values and words of the figures; ``bands``: those values for one size
 - ``figure_layout``: arranges the panels, which ``epsilon_panel`` and ``score_panel`` draw along ``size_axes``
 - ``captions``: what ran and what failed, in the words that the terminal and the figures share
+- ``plain_resampling``: the epsilon of resampling, to set beside that of a variant
 - ``scores``: the leading score of the rows, and its means; ``size_choice``: the size up to which it shows no loss
 """

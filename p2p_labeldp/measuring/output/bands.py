@@ -35,6 +35,7 @@ class Band:
         runs_without_model: Number of them that gave no model.
         runs_without_auc: Number of them that gave a model, but no AUC.
         is_variant: Whether it is a user's mechanism to which the formulas of resampling do not apply.
+        of_resampling: Exact epsilon of plain resampling with the flips of such a variant, if these are known.
     """
 
     cluster_size: int
@@ -61,6 +62,7 @@ class Band:
     runs_without_model: int = 0
     runs_without_auc: int = 0
     is_variant: bool = False
+    of_resampling: float | None = None
 
     @property
     def size_of_scores(self) -> int:

@@ -12,11 +12,13 @@ from p2p_labeldp.reports import plots
 
 FAILED = "tab:red"
 _COLLUDER = "tab:pink"
+_BESIDE = "tab:blue"  # the usual colour of resampling is that of the variant's scores here
 _PAPER = "tab:brown"
 _TITLE = "Privacy: lower ε is better"
 _SIZE = "cluster size s"
 _AT_LEAST = "measured lower bound"
 _ATTACKED = "measured lower bound: the true ε is at least this"
+_RESAMPLING = "plain resampling with the same flips: exact ε"
 _EPSILON = "ε of one label"
 _LOCAL = "against the learner and a malicious member (local ε)"
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
@@ -73,6 +75,8 @@ def _draw_variant(axis: Any, bands: Sequence[Band], stated: str, measured: str) 
     _draw_line(axis, bands, lambda band: band.measured, "^-", label=_ATTACKED, **style)
     if claimed := [band for band in bands if math.isfinite(band.exact)]:
         _draw_line(axis, claimed, lambda band: band.exact, "--", color=plots.BAND, label=stated)
+    if beside := [band for band in bands if band.of_resampling is not None]:
+        _draw_line(axis, beside, lambda band: band.of_resampling, "o-", color=_BESIDE, label=_RESAMPLING)
     if estimated := [band for band in bands if band.estimate]:
         _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
     _finish(axis, bands)

@@ -6,7 +6,7 @@ from typing import Any
 
 from p2p_labeldp.measuring.computing import model_quality
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.output import captions, figure_layout, scores
+from p2p_labeldp.measuring.output import captions, figure_layout, plain_resampling, scores
 from p2p_labeldp.measuring.output.bands import Band, Estimate
 from p2p_labeldp.measuring.record import MeasureRecord
 from p2p_labeldp.measuring.row import Row, is_resampling
@@ -86,6 +86,7 @@ def band(row: Row) -> Band:
         runs_without_model=row.runs_without_model or 0,
         runs_without_auc=row.runs_without_auc or 0,
         is_variant=bool(row.claim) and not is_resampling(row),
+        of_resampling=plain_resampling.epsilon_beside(row),
     )
 
 

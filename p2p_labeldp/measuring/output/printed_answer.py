@@ -115,6 +115,8 @@ def _about_epsilon(rows: Sequence[Row]) -> Iterator[str]:
     first = rows[0]
     if first.claim:
         yield captions.sentence(captions.about_claim(rows))
+        if printed_tables.has_resampling_column(rows):
+            yield "`resampling` is the exact epsilon of plain resampling with the same flips."
         if not captions.are_resampling(rows):
             yield "The best attack found gives the lower bound, and the true epsilon can be larger."
         return

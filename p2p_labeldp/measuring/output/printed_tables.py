@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from p2p_labeldp.measuring.computing import model_quality
-from p2p_labeldp.measuring.output import captions, scores
+from p2p_labeldp.measuring.output import captions, plain_resampling, scores
 from p2p_labeldp.measuring.row import Row, has_too_few_rows
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.terminal.layout import TextTable
@@ -58,6 +58,7 @@ _STATED = _number("stated", lambda row: row.epsilon)
 _AT_MOST = replace(_STATED, heading="at most")
 _LEARNER_ALONE = replace(_STATED, heading="learner alone")
 _AT_LEAST = _number("at least", lambda row: row.epsilon_lower, places_down)
+_RESAMPLING = _number("resampling", plain_resampling.epsilon_beside)
 _COLLUDER = _number("1 colluder", lambda row: row.colluder_epsilon)
 _LARGER_DELTA = _number("larger delta", lambda row: row.mate_delta, digits_up)
 _COLLUDER_AT_LARGER_DELTA = _number("1 colluder at that delta", lambda row: row.mate_epsilon)
@@ -129,7 +130,14 @@ def _main_columns(rows: Sequence[Row]) -> list[SizeColumn]:
 def _stated_and_attacked(rows: Sequence[Row]) -> list[SizeColumn]:
     """Returns the epsilons of another mechanism than resampling, as far as it has them."""
     columns = [_AT_LEAST] if captions.states_nothing(rows) else [_STATED, _AT_LEAST]
-    return [*columns, _estimate(rows)] if any(row.epsilon_measured is not None for row in rows) else columns
+    if any(row.epsilon_measured is not None for row in rows):
+        return [*columns, _estimate(rows)]
+    return [*columns, _RESAMPLING] if has_resampling_column(rows) else columns
+
+
+def has_resampling_column(rows: Sequence[Row]) -> bool:
+    """Returns whether the table sets the epsilon of plain resampling beside that of a variant."""
+    return all(row.epsilon_measured is None and plain_resampling.epsilon_beside(row) is not None for row in rows)
 
 
 def has_local_column(rows: Sequence[Row]) -> bool:

@@ -54,7 +54,9 @@ def run_one(plan: SweepPlan, task: Task) -> RunOutcome:
                 is_in_series=True,
             )
             # The warnings of weak privacy have other numbers in each run, so `advice` passes them on.
-            done = experiment.run(request, engine=plan.engine, seed=seed, kind=plan.kind, warn=False)
+            done = experiment.run(
+                request, engine=plan.engine, seed=seed, kind=plan.kind_for(resolved.config), warn=False
+            )
     except (ConfigurationError, ClusterTooSmall) as exc:
         return RunOutcome(digest, seed, error=table + str(exc))
     defaults = _defaults(listener.prepared, done, {*resolved.given, *plan.grid.varied})

@@ -50,6 +50,11 @@ class SweepPlan(NamedTuple):
         is_earlier = corrected_loss.continues_sweep(earlier, configs)
         return self._replace(translate=corrected_loss.translated) if is_earlier else self
 
+    def kind_for(self, config: Config) -> Kind:
+        """Returns the mechanism of a point. A user's class can run at some points, and built-in ones at the others."""
+        key = config.mechanism.kind
+        return self.kind if self.kind is not None and self.kind.key == key else kinds.named(key)
+
     def table_for(self, config: Config) -> UserTable | None:
         """Returns the user's table of a point; None for a built-in data set."""
         return self.tables[_with_all_rows(config).data]
@@ -117,7 +122,7 @@ def _check(plan: SweepPlan, config: Config, classes: int, rows: int) -> None:
     config_checks.check_cluster_size(config, config.data.peers or sys.maxsize)  # too few rows fail only this point
     if plan.table_for(config) is None:
         config_checks.check_peers(config, peers)
-    preparation.create_mechanism(plan.kind or kinds.named(config.mechanism.kind), config, classes, peers)
+    preparation.create_mechanism(plan.kind_for(config), config, classes, peers)
 
 
 def _with_all_rows(config: Config) -> Config:

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from p2p_labeldp.sweeping.computing.setting_names import name_of
+from p2p_labeldp.sweeping.means import PointMeans
 from p2p_labeldp.sweeping.output import quantities
 from p2p_labeldp.sweeping.output.quantities import GUARANTEES, values_of
 from p2p_labeldp.sweeping.output.setting_labels import value_of
@@ -97,11 +98,18 @@ def _span(values: Sequence[Any], key: str) -> str:
 
 def guarantee(sweep: SweepRecord) -> Iterator[str]:
     """Yields the weakest guarantee of all runs."""
-    points = points_of(sweep)
+    points = [point for point in points_of(sweep) if not states_nothing(sweep, point)]
     if values_of(points, quantities.local_epsilon):
         epsilon, delta, local = (rounded_up(max(values_of(points, quantity))) for quantity in GUARANTEES)
-        yield f"Against the learner alone, epsilon is up to {epsilon} and delta up to {delta};"
+        scope = "Against" if len(points) == len(points_of(sweep)) else "Where a guarantee is stated: against"
+        yield f"{scope} the learner alone, epsilon is up to {epsilon} and delta up to {delta};"
         yield f"the local epsilon is up to {local}."
+
+
+def states_nothing(sweep: SweepRecord, point: PointMeans) -> bool:
+    """Returns whether a point has a user's mechanism that claims no epsilon."""
+    is_own = sweep.engine == "population" and point.epsilon_proved is False
+    return is_own and math.inf in values_of([point], GUARANTEES[0])
 
 
 def has_unproved_points(sweep: SweepRecord) -> bool:

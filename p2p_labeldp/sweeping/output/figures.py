@@ -134,7 +134,7 @@ def _draw_panel(axes: Any, sweep: SweepRecord, panel: _Panel, lines: Sequence[Sw
     else:
         _set_vertical_axis(axes, sweep, panel)
     if panel in GUARANTEES:
-        _mark_no_privacy(axes, places, lines)
+        _mark_no_privacy(sweep, axes, places, lines)
     axes.minorticks_off()
 
 
@@ -147,13 +147,15 @@ def _coincide(sweep: SweepRecord, panel: _Panel, lines: Sequence[SweepLine]) -> 
     return len(lines) > 1 and len({tuple(map(look, line.points)) for line in lines}) == 1
 
 
-def _mark_no_privacy(axes: Any, places: Any, lines: Sequence[SweepLine]) -> None:
-    """Writes "no privacy" at the points with an infinite epsilon, in the colour of their line if it is the only one."""
+def _mark_no_privacy(sweep: SweepRecord, axes: Any, places: Any, lines: Sequence[SweepLine]) -> None:
+    """Says where epsilon is infinite, in the colour of that line if it is the only one."""
     upright = {"transform": axes.get_xaxis_transform(), "rotation": 90, "ha": "center", "va": "top"}
     for index, place in enumerate(places):
-        colours = [line.style["color"] for line in lines if line.points[index].epsilon == math.inf]
-        if colours:
-            axes.text(place, 0.98, "no privacy", color=colours[0] if len(colours) == 1 else "black", **upright)
+        marked = [line for line in lines if line.points[index].epsilon == math.inf]
+        if marked:
+            is_unstated = all(captions.states_nothing(sweep, line.points[index]) for line in marked)
+            colour = marked[0].style["color"] if len(marked) == 1 else "black"
+            axes.text(place, 0.98, "none stated" if is_unstated else "no privacy", color=colour, **upright)
 
 
 def _would_mislead(sweep: SweepRecord, point: PointMeans, panel: _Panel) -> bool:

@@ -54,7 +54,7 @@ def _sections(
         rest.append(Wording("--verbose", python=".means") + f" has all columns of all {points} points.")
     if len(advice) < len(sweep.advice):
         rest.append(Wording("--verbose", python=".advice") + " has more advice.")
-    rest += [_about_costs(sweep), *captions.guarantee(sweep), *_about_mark(sweep), NOT_PRIVATE]
+    rest += [*_about_costs(sweep), *captions.guarantee(sweep), *_about_mark(sweep), NOT_PRIVATE]
     notes = " ".join(map(reader, rest))
     cautions = " ".join(captions.cautions(sweep))
     heading = f"{captions.title(sweep)} on the {sweep.engine} engine, means of {counted(sweep.trials, 'trial')}"
@@ -102,11 +102,12 @@ def _about_scores(sweep: SweepRecord, shown: Sequence[PointMeans]) -> Iterator[s
         yield "The accuracy is left out where the model flags rare cases at a low threshold."
 
 
-def _about_costs(sweep: SweepRecord) -> str:
-    if sweep.engine == "population":
-        return with_options("For time and messages, use {}.", "--engine virtual")
-    unit = quantities.time_unit(sweep)
-    return f"{unit.name.capitalize()} are {sweep.clock}, and messages are for each peer."
+def _about_costs(sweep: SweepRecord) -> Iterator[str]:
+    if sweep.engine != "population":
+        unit = quantities.time_unit(sweep)
+        yield f"{unit.name.capitalize()} are {sweep.clock}, and messages are for each peer."
+    elif not captions.has_unproved_points(sweep):  # no peers run a user's mechanism
+        yield with_options("For time and messages, use {}.", "--engine virtual")
 
 
 def _about_mark(sweep: SweepRecord) -> Iterator[str]:

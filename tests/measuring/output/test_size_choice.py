@@ -50,7 +50,11 @@ CASES = {
     "equal runs": ([row(8), row(16)], 16, "up to 0.010"),
     "erratic models": ([row(8), row(16), row(32, [0.2, 0.9, 0.3, 0.9, 0.5])], 16, "of 16 may lose"),
     "one cluster": ([row(8), row(16), row(32, single_cluster_runs=1)], 16, "of 16 may lose"),
-    "one cluster of another mechanism": ([row(8), row(16, single_cluster_runs=5, flip_probability=None)], 16, "16 may"),
+    "one cluster of another mechanism": (
+        [row(8), row(16, single_cluster_runs=5, flip_probability=None, mate_delta=None)],
+        16,
+        "16 may",
+    ),
     "constants": ([row(8, RUNS - 0.3), row(16, RUNS - 0.3)], 16, "no size is shown to beat the best constant"),
     "a rare class": ([with_auc(8, RUNS), with_auc(16, RUNS), with_auc(32, RUNS - 0.1)], 16, "of 32 clearly lose"),
     "an AUC of chance": ([with_auc(8, RUNS - 0.3)], 8, "no size is shown to beat guessing"),

@@ -26,6 +26,7 @@ async def test_only_the_peers_of_a_local_run_keep_connections_to_their_learner(m
 
     async def run_nobody(_process, _parties):
         await asyncio.sleep(0)
+        return []
 
     monkeypatch.setattr(peers, "HttpClient", create_client)
     monkeypatch.setattr(peers, "_run_all", run_nobody)
