@@ -55,10 +55,6 @@ class Default(int):
     """A default value that a function can tell from the same number given by its caller."""
 
 
-class DefaultShare(float):
-    """Like ``Default``, for a fraction."""
-
-
 class DefaultText(str):
     """Like ``Default``, for a string."""
 
@@ -92,7 +88,7 @@ def _flattened(section: Mapping[str, Any], path: str) -> Iterator[tuple[str, Any
 
 def is_given(value: object) -> bool:
     """Returns whether the caller gave an argument whose default is None, or a ``Default`` of any type."""
-    return value is not None and not isinstance(value, Default | DefaultShare | DefaultText)
+    return value is not None and not isinstance(value, Default | DefaultText)
 
 
 def warn_of_unused(reason: str, **arguments: object) -> None:

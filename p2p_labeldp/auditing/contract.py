@@ -70,7 +70,7 @@ def check(mechanism: AuditedMechanism, *, cluster_size: int, seed: int, rows: in
     clauses = {"outputs": _describe_output_fault(mechanism, labels, seed)}
     if clauses["outputs"]:
         return ContractReport(clauses=clauses)  # the other tests need valid outputs
-    stated, delta = claim_of(mechanism)
+    stated, delta = claim_of(mechanism, cluster_size)
     epsilon = math.inf if stated is None else stated
     clauses["determinism"] = _determinism(mechanism, labels, seed)
     if epsilon < math.inf:

@@ -25,7 +25,8 @@ class AuditedMechanism(Protocol):
     """A mechanism that can be audited.
 
     Further attributes are optional. ``epsilon`` and ``delta`` (default 0) are its guarantee for one label against
-    an adversary that sees all outputs. Without an ``epsilon``, a ``flip_probability`` states that it is Algorithm 2.
+    an adversary that sees all outputs. Each is a number, or a method that takes the size of the cluster.
+    Without an ``epsilon``, a ``flip_probability`` states that it is Algorithm 2.
     ``channel`` has shape (K, K) with channel[i, j] = P(output j | label i), and means that the mechanism is local.
     ``show(labels, rng) -> Rounds`` reveals the insides of Algorithm 2, and allows tests of whole rounds.
     ``statistic(reports)`` returns a number, or a row of numbers, for each round, which the attack tries as a score.
@@ -127,10 +128,10 @@ def checked_sample(mechanism: AuditedMechanism, labels: Array, rng: np.random.Ge
     return answer
 
 
-def claim_of(mechanism: object) -> tuple[float | None, float | None]:
-    """Returns the epsilon and the delta that a mechanism states, or None. An epsilon alone is meant at delta 0."""
-    epsilon: Any = getattr(mechanism, "epsilon", None)
-    delta: Any = getattr(mechanism, "delta", None)
+def claim_of(mechanism: object, size: int) -> tuple[float | None, float | None]:
+    """Returns the epsilon and the delta that are stated for a cluster, or None. An epsilon alone has delta 0."""
+    stated: list[Any] = [getattr(mechanism, name, None) for name in ("epsilon", "delta")]
+    epsilon, delta = (value(size) if callable(value) else value for value in stated)
     if epsilon not in (None, math.inf):
         epsilon = check_number(epsilon, "mechanism.epsilon", least=0)
     if delta is None:

@@ -65,6 +65,7 @@ class SavedResult(msgspec.Struct):
     versions: dict[str, str] = {}
     columns: dict[str, Any] | None = None
     learner: _Training | None = None
+    notes: list[str] = []
 
     @property
     def private_accuracy(self) -> float | None:

@@ -21,9 +21,12 @@ from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.experiment import fitted_clusters
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
 from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.mechanisms.kinds import OWN, Kind
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.user_io.remedies import with_options
 
+_OWN_NOTE = "the mechanism is "  # a result names a user's class and the digest of its source in such a note
 _MISLED_BY_ROUNDING = ("0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0")
 _SAME_RESULTS = (*_MISLED_BY_ROUNDING, "0.15.0", __version__)
 """The versions that compute the same from a table, apart from which rows are equal, and how these are divided."""
@@ -104,6 +107,20 @@ def _other_table(resolved: Resolved, difference: str) -> ConfigurationError:
         f" run, name {resolved.config.data.csv!r} with --csv, or for a test, add --seed {resolved.seed}",
         field="configuration",
     )
+
+
+def about_own_mechanism(resolved: Resolved, kind: Kind | None) -> list[str]:
+    """Refuses the repeat of a user's mechanism that is not named again, and warns if its code is no longer the same."""
+    saved = resolved.source.saved
+    if saved is None or saved.result is None or resolved.config.mechanism.kind != OWN:
+        return []
+    earlier = next((note.partition("; ")[0] for note in saved.result.notes if note.startswith(_OWN_NOTE)), None)
+    if earlier is not None and kind is None:
+        remedy = with_options("no saved file can load code, so name it again with {}", "--mechanism FILE.py:NAME")
+        raise ConfigurationError(f"in the saved run {saved.name}, {earlier}; " + remedy, field="configuration")
+    if earlier is None or kind is None or kind.explanation.startswith(earlier):
+        return []
+    return [f"the reports can differ from those of the saved run, in which {earlier}; this is other code"]
 
 
 def before_round(resolved: Resolved, prepared: PreparedRun) -> None:

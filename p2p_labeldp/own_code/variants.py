@@ -18,6 +18,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.auditing.mechanism import AuditedMechanism, checked_sample, claim_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
+from p2p_labeldp.user_io.remedies import with_options
 
 _FIELD = "--mechanism"
 _ANY_FLIP = 0.1  # for an object that only shows its number of classes
@@ -51,13 +52,14 @@ class SampledClusters:
         first = self._with_flip(_ANY_FLIP if code.takes_flip and flip_probability is None else flip_probability)
         if first.classes != num_classes:
             problem = f"{code.name} has {first.classes} classes, but the data have {num_classes}"
-            raise ConfigurationError(f"{problem}; use other data, or change its attribute classes", field=_FIELD)
+            joining = with_options("join some classes of a table with {}", "--classes")
+            raise ConfigurationError(f"{problem}; write it for {num_classes}, or " + joining, field=_FIELD)
 
     def claim_at(self, size: int) -> tuple[float, float]:
         """Returns the epsilon and the delta that the class states; see ``ClaimsBySize``."""
         flip = self._flip_at(size)
         with self._code.blaming():
-            epsilon, delta = claim_of(self._with_flip(flip))
+            epsilon, delta = claim_of(self._with_flip(flip), size)
         if epsilon is None or math.isinf(epsilon):
             return math.inf, 0.0
         return epsilon, delta or 0.0

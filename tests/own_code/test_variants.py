@@ -30,6 +30,11 @@ class Neighbour:
 class Claims(Neighbour):
     epsilon, delta = 1.25, 0.001
 
+class BySize(Neighbour):
+    epsilon = 1.25
+    def delta(self, size):
+        return 1 / size**2
+
 class Fixed:
     classes = 2
     flip_probability = 0.1
@@ -150,6 +155,23 @@ def test_measure_has_the_scores_of_simulate_and_the_epsilon_of_resampling():
 def test_an_audit_gives_its_flips_to_a_class_that_keeps_them_under_another_name():
     bounds = [audit(cluster_size=4, flip=flip, trials=2000, mechanism="v.py:Neighbour") for flip in (0.05, 0.5)]
     assert bounds[0].epsilon_lower > 1 > bounds[1].epsilon_lower  # the true ones are 2.9 and 0
+
+
+@pytest.mark.medium
+def test_a_claim_can_depend_on_the_size():
+    found = audit(cluster_size=8, flip=0.05, trials=2000, mechanism="v.py:BySize")
+    assert (found.verdict, found.epsilon, found.delta) == ("fail", 1.25, 1 / 64)  # its true epsilon is 2.9
+    clusters = simulate(X, Y, mechanism="v.py:BySize", seed=0).result.clusters
+    assert [one.delta * one.size**2 for one in clusters] == pytest.approx([1] * len(clusters), rel=0.01)
+
+
+@pytest.mark.medium
+def test_a_repeat_asks_for_the_class_and_notices_other_code(capsys):
+    said(capsys, "run", "--mechanism", "v.py:Neighbour", "--out", "a")  # it takes the only engine that can run it
+    assert "the mechanism is Neighbour" in said(capsys, "run", "a", status=2)
+    assert "this is other code" not in said(capsys, "run", "a", "--mechanism", "v.py:Neighbour")
+    Path("v.py").write_text(SOURCE.replace("1, axis=1", "2, axis=1"))
+    assert "this is other code" in said(capsys, "run", "a", "--mechanism", "v.py:Neighbour")
 
 
 def test_an_epsilon_that_the_class_cannot_follow_gets_a_warning(capsys):

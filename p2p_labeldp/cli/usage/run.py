@@ -104,10 +104,12 @@ class RunOptions(Options):
 
     @cached_property
     def fixed_engine(self) -> str | None:
-        """The engine of ``--engine``, or else that of a saved run; None if it is left to the command."""
+        """The engine that ``--engine``, a user's mechanism or a saved run decides; None if it is left open."""
         if "engine" in self.given:
             return self.engine
-        return None if self.dashboard else repeats.engine_of(self.source.resolved)
+        if self.dashboard:
+            return None
+        return "population" if self.kind and self.kind.claim else repeats.engine_of(self.source.resolved)
 
     def check(self) -> None:
         source = self.source

@@ -60,7 +60,8 @@ def measure(
     record["least_p_value"] = min(record["conformance"].values(), default=None)
     record["small_clusters"] = audit.small_clusters
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
-    record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
+    claim = kinds.UNSTATED if math.isinf(record["epsilon"]) else kinds.CLAIMED
+    record |= {"mechanism": mechanism, "claim": question.code and claim.format(question.code.name)}
     record |= {
         "classes": question.classes,
         "table": question.table_digest,

@@ -49,7 +49,7 @@ def audited(settings: ClusterAudit, own: AuditedMechanism) -> dict[str, Any]:
     bound, is_learned = _better_of(bound, plain.bound)
     if not is_learned:
         unlike_resampling["attack"] = attack = _ATTACK_ON_RESAMPLING
-    claims_resampling = claim_of(own)[0] is None
+    claims_resampling = claim_of(own, settings.size)[0] is None
     if claims_resampling:
         stated = cluster.epsilon(cluster_size=settings.size, flip_probability=flip, delta=delta)
     record = judged(bound, stated)
@@ -67,7 +67,7 @@ def audited(settings: ClusterAudit, own: AuditedMechanism) -> dict[str, Any]:
 
 def _claim_at(settings: ClusterAudit, own: AuditedMechanism) -> tuple[float | None, float]:
     """Returns the stated epsilon and the delta of the audit. A claim says nothing about a smaller delta."""
-    stated, stated_delta = claim_of(own)
+    stated, stated_delta = claim_of(own, settings.size)
     if settings.delta is not None:
         return (stated if settings.delta >= (stated_delta or 0.0) else None), settings.delta
     if stated_delta is not None:

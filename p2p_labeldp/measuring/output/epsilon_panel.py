@@ -12,7 +12,7 @@ from p2p_labeldp.reports import plots
 
 FAILED = "tab:red"
 _COLLUDER = "tab:pink"
-_BESIDE = "tab:blue"  # the usual colour of resampling is that of the variant's scores here
+_BESIDE = "tab:purple"  # the usual colour of resampling is that of the variant's scores here
 _PAPER = "tab:brown"
 _TITLE = "Privacy: lower ε is better"
 _SIZE = "cluster size s"
