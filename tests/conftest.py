@@ -7,6 +7,7 @@ import gc
 import logging
 import os
 import re
+import sys
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -243,3 +244,12 @@ def coarse_accountant(monkeypatch, request):
     for name, function in vars(epsilon).items():
         if hasattr(function, "cache_clear"):  # other tests must not find the coarse results
             monkeypatch.setattr(epsilon, name, functools.cache(function.__wrapped__))
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _without_idle_workers():
+    """Ends joblib's idle workers. Their managing thread dies if a later test moves the clock, and jobs then hang."""
+    yield
+    executors = sys.modules.get("joblib.externals.loky.reusable_executor")
+    if executors is not None and executors._executor is not None:
+        executors._executor.shutdown(wait=True, kill_workers=True)

@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 from p2p_labeldp import mechanisms
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import with_options
 
 RESAMPLING = "resampling"
@@ -26,6 +27,7 @@ MethodCode = Literal["exact", "bound", "local", "own_noise", "encryption", "trus
 """What an epsilon rests on. Programs decide by this code, because the words of a method are for readers."""
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Kind:
     """Describes one mechanism for all commands and functions.

@@ -289,6 +289,7 @@ def test_configuration_with_an_ignored_keep_changes_only_in_how_its_columns_are_
     assert config.config_hash(replace(loaded, data=as_saved)) == saved(file.parent)["config_hash"]
 
 
+WITH_RENAMED_METHOD = STORED / "stored-0.15.0/corrected-loss/run/config.json"  # its `plain` is read as `corrected`
 WITH_OTHER_LISTS = sorted(STORED.glob("stored-0.14.0/lists/*/config.json"))
 
 
@@ -304,7 +305,7 @@ def test_configuration_with_lists_of_another_form_changes_only_in_how_its_column
 
 @pytest.mark.parametrize(
     "file",
-    sorted(set(STORED.glob("stored-*/**/config.json")) - {*WITH_IGNORED_KEEP, *WITH_OTHER_LISTS}),
+    sorted(set(STORED.glob("stored-*/**/config.json")) - {*WITH_IGNORED_KEEP, *WITH_OTHER_LISTS, WITH_RENAMED_METHOD}),
     ids=lambda f: str(f.relative_to(STORED)),
 )
 def test_configuration_of_every_release_is_read_whole(file, tmp_path):

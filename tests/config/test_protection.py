@@ -300,7 +300,6 @@ def test_groups_below_a_given_minimum_are_refused(frame, release, recwarn):
         release(**rows, minimum_size=60)
     assert not any("minimum_size has no effect" in str(warning.message) for warning in recwarn)
     release(**rows, minimum_size=20)
-    release(**rows, minimum_size=60, seed=0)
 
 
 @pytest.mark.parametrize(

@@ -61,6 +61,8 @@ NOT_FOLLOWED = {
     "jobs",
     "mechanism",
     "data.csv",
+    "groups",
+    "data.groups",
 }
 """These give the data or say how the work is done, so that a stopped call cannot show their effect."""
 

@@ -12,6 +12,7 @@ from p2p_labeldp.auditing.learned_attack.search import AttackSearch, LearnedAtta
 from p2p_labeldp.auditing.learned_attack.thresholds import FinalCount, standard_error
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE, LowerBound, Tally, lower_bound, union_bound_alpha
 from p2p_labeldp.auditing.mechanism import AuditedMechanism, rows_in_a_call
+from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.errors import check_integer
 
 _SEARCH_ROUNDS_A_TRIAL = 6
@@ -37,9 +38,6 @@ def learned_bound(
             many before them.
         progress: Gets the state of the work as text, very often.
     """
-    import sklearn.ensemble  # noqa: F401  the limit below applies only to libraries that are loaded
-    from threadpoolctl import threadpool_limits
-
     check_integer(cluster_size, "cluster_size", least=1)
     check_integer(mechanism.classes, "mechanism.classes", least=2)
     each = check_integer(trials, "trials", least=2) // 2
@@ -54,7 +52,7 @@ def learned_bound(
         rng=rng,
         progress=progress,
     )
-    with threadpool_limits(1):  # the fits are small, and the order of threads would change their last digits
+    with one_thread():  # the fits are small, and the order of threads would change their last digits
         attack = search.best_attack()
         tally = _count(box, attack, each, progress)
     return lower_bound(tally, delta=delta, confidence=confidence), str(attack)

@@ -212,6 +212,8 @@ def _is_impossible(config, values, use):
             "data.sheet" in values and {"data.separator", "data.encoding", "updates.public_table"} & set(values),
             {"updates.public_table", "data.test_share"} <= set(values),
             config.learner.method == "risk" and not config.resamples,
+            config.learner.method == "corrected"
+            and (config.mechanism.kind, config.learner.model) != ("uniform_rr", "logistic_regression"),
             config.network.discovery == "learner" and not config.exchange.quorum,
             config.updates.masked and (config.data.csv or use.engine != "population"),
             measures and config.exchange.kind == "permute",
