@@ -18,7 +18,6 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.auditing.mechanism import AuditedMechanism, checked_sample, claim_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
-from p2p_labeldp.user_io.remedies import with_options
 
 _FIELD = "--mechanism"
 _ANY_FLIP = 0.1  # for an object that only shows its number of classes
@@ -52,8 +51,8 @@ class SampledClusters:
         first = self._with_flip(_ANY_FLIP if code.takes_flip and flip_probability is None else flip_probability)
         if first.classes != num_classes:
             problem = f"{code.name} has {first.classes} classes, but the data have {num_classes}"
-            joining = with_options("join some classes of a table with {}", "--classes")
-            raise ConfigurationError(f"{problem}; write it for {num_classes}, or " + joining, field=_FIELD)
+            remedy = f"write it for {num_classes}, or join classes of your table in data.classes, as in 'yes,(other)'"
+            raise ConfigurationError(f"{problem}; {remedy}", field=_FIELD)
 
     def claim_at(self, size: int) -> tuple[float, float]:
         """Returns the epsilon and the delta that the class states; see ``ClaimsBySize``."""

@@ -97,6 +97,7 @@ EXCEPTIONS = {
         ("optional.updates.consent._refusal", "--public-table public=", DEPLOYING),
         ("experiment.repeat_check._other_table", "--csv --seed", ANYONE),
         ("experiment.default_count.is_suggested", "clusters=", "run()"),  # a bare configuration gets no suggestion
+        ("experiment.repeat_check.about_own_mechanism", "mechanism=", "run()"),  # a bare one is no saved run
         ("experiment.default_engine.", "peers=", "run() sweep()"),  # only a command leaves its engine open
         ("experiment.early_warnings.", "adversary= cluster_size= epsilon=", "run()"),
         ("config.scopes.", "--engine --flip --pool --set --shards engine= pool= sizes= updates.budget", ANYONE),

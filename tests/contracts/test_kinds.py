@@ -312,7 +312,7 @@ def test_labels_out_of_range_are_refused_in_one_line(capsys, command):
 
 
 def test_peers_do_not_run_a_users_mechanism(capsys):
-    assert "--engine population" in printed(capsys, "run", "--mechanism", "mine.py:Mine", status=2)
+    assert "--engine population" in printed(capsys, "run", "--mechanism=mine.py:Mine", "--engine=virtual", status=2)
 
 
 @pytest.mark.medium

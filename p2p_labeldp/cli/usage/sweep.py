@@ -60,7 +60,7 @@ class SweepOptions(Options):
         """The data and the settings of all runs."""
         varied = grid.varied_values(map(_name_and_values, self.vary))
         kind = data_source.kind_of(self.mechanism)
-        mechanism = grid.fixed_mechanism(kind and kind.key, varied)
+        mechanism = grid.fixed_mechanism(None if kind is None else kind.key, varied)
         more = [ConfigChange("mechanism.kind", mechanism, "--mechanism"), *self.settings.changes()]
         more += [data_source.groups_change(self.groups), *grid.changes_at(varied)]
         first = self.table.subject(
