@@ -40,13 +40,13 @@ Entry points:
 Used by ``planning``:
 
 - ``flip_search`` finds the flip probabilities of many sizes together, rounded as in ``five_digits``
-- ``pool_search`` does this for more than two classes, one size at a time
+- ``pool_search`` finds the flip probability or the epsilon of one roster, with any number of classes
 - ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster meets an epsilon and a delta
 - ``multiclass_pool`` bounds the delta of one pool with more than two classes
 - ``roster_cases`` names the cases that they decide: an agreed pool, or missing and late members
 - ``roster_colluders`` says what colluders leave of a roster
 - ``added_delta`` adds the terms that their formulas omit; ``migrations.cut_off`` has the one for peers that are cut off
 
-``distributions`` has the distributions of flipped and reported labels. ``bisection`` inverts delta(epsilon), and
-``ranges`` checks arguments.
+``distributions`` has the distributions of flipped and reported labels. ``bisection`` inverts delta(epsilon),
+``array_cache`` keeps tables, and ``ranges`` checks arguments.
 """

@@ -33,12 +33,14 @@ from functools import lru_cache
 
 import numpy as np
 
-from p2p_labeldp.accounting import multiclass
+from p2p_labeldp.accounting import multiclass, pool_search
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.distributions import exact_loss, reported_ones
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, likely_range, pmf
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool, laws_within
+from p2p_labeldp.accounting.distributions.reported_ones import ReportedOnes
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip
 from p2p_labeldp.errors import check_integer
@@ -148,11 +150,12 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
     if target == 0:
         return local
 
-    def holds(point: float) -> bool:
+    def deciding_delta(point: float) -> float:
         first_term = coalition.hit * coalition.members(1, 1).local_delta(point)  # much faster than the whole sum
-        return first_term <= target and delta(coalition, point) <= target
+        return first_term if first_term > target else delta(coalition, point)
 
-    return smallest(holds, 0.0, local, precision=PRECISION)
+    # More classes get here only if the victim is certainly selected. Their epsilon is then rounded as that of two.
+    return pool_search.invert_profile(deciding_delta, target, most=local, num_classes=2)
 
 
 def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float:
@@ -252,19 +255,17 @@ def _exact_delta_if_unseen(coalition: Coalition, epsilon: float) -> float:
     """
     f = coalition.flip_probability
     h = coalition.honest - 1
-    total = coalition.honest if coalition.query_logs else coalition.cluster_size
     outside = 0 if coalition.query_logs else coalition.colluders
     colluder_ones = laws_within(outside, f)  # row: true ones, column: flipped ones
     by_labels = np.zeros((h + 1, outside + 1))  # true ones among honest others, among colluders
     counts = _report_counts(coalition)
     for u, probability in enumerate(occupancy(coalition.draws, coalition.cluster_size - 1, h)):
-        pool = Pool(h - u + 1, f, 0.0, LOG_SCALE)
         chosen = _hypergeometric(h, u)
         flipped = laws_within(u, f)
         for known in range(u + outside + 1):  # flipped ones known to the coalition
             divergences = np.zeros(h - u + 1)  # by true ones among the honest others not hit
-            for n, weight in counts:
-                divergences += weight * _divergences(pool, n, known, total, epsilon)
+            for (_, weight), rows in zip(counts, _reported_ones(coalition, u, known), strict=True):
+                divergences += weight * reported_ones.deltas(rows, f, epsilon) * math.exp(-2 * LOG_SCALE)
             for c in range(max(0, known - u), min(outside, known) + 1):
                 a = known - c
                 for j in range(u + 1):
@@ -293,15 +294,22 @@ def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
     return counts
 
 
-def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: float) -> Floats:
-    """Returns the hockey-stick divergence between the reports given the victim's true label 0 and given label 1.
+@array_cache(megabytes=100, size_of=lambda tables: sum(rows.zero.nbytes + rows.one.nbytes for rows in tables))
+def _reported_ones(coalition: Coalition, hit: int, known: int) -> list[ReportedOnes]:
+    """Returns the distributions of the number of reported ones for each n of ``_report_counts``. A search reuses them.
 
-    The number of reported ones is Bin(reports, (known + m)/total), where m members of ``pool`` have flipped label 1.
-    Entry k of the result is for k other members of ``pool`` with true label 1.
+    The colluders have selected ``hit`` other members, and know of ``known`` flipped ones. So the number of reported
+    ones is Bin(n, (known + m)/total), where m of the remaining members have flipped label 1. Row k is for k of them
+    besides the victim with true label 1.
     """
-    chunks = reported_ones.resampled(pool, reports, known=known, total=total)
-    deltas = [reported_ones.deltas(rows, pool.flip_probability, epsilon) for rows in chunks]
-    return np.concatenate(deltas) * math.exp(-2 * LOG_SCALE)
+    pool = Pool(coalition.honest - hit, coalition.flip_probability, 0.0, LOG_SCALE)
+    total = coalition.honest if coalition.query_logs else coalition.cluster_size
+    tables = []
+    for reports, _ in _report_counts(coalition):
+        chunks = list(reported_ones.resampled(pool, reports, known=known, total=total))
+        zero, one = np.vstack([rows.zero for rows in chunks]), np.vstack([rows.one for rows in chunks])
+        tables.append(ReportedOnes(first=0, zero=zero, one=one))
+    return tables
 
 
 @lru_cache(maxsize=64)

@@ -39,22 +39,37 @@ probabilities.
 
 import math
 from collections.abc import Iterator
+from typing import Protocol
 
 import numpy as np
 
 from p2p_labeldp.accounting.added_delta import added_delta
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.distributions import binomial
 from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, log_factorials, log_pmf, pmf
 from p2p_labeldp.accounting.distributions.bit_draws import LARGEST_N, TAIL, BitSums, bit_sums, grid
 from p2p_labeldp.accounting.distributions.block_divergences import Ints
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING, coefficients
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.accounting.pool_search import PooledRoster
 from p2p_labeldp.accounting.roster_cases import Case
 
 SUMS = 1e-14
 REPORT_CELLS = 16
 LARGEST_EXPONENT = 600.0  # keeps exp() within the range of a double
+
+_bit_sums = array_cache(megabytes=128)(bit_sums)
+
+
+class PooledRoster(Protocol):
+    """What this bound needs of ``multiclass_rosters.ClassRoster``, which explains the names."""
+
+    size: int
+    holding: int
+    num_classes: int
+    case: Case
+    members: int
+    least: int
+    known: int
 
 
 class LooserBounds:
@@ -159,8 +174,8 @@ class LooserBounds:
         if key not in self._tables:
             for n in low.tolist():
                 if n not in self._divergences:
-                    self._divergences[n] = _divergences(bit_sums(n), self._wrong, self._epsilon)
-            rows = [(bit_sums(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
+                    self._divergences[n] = _divergences(_bit_sums(n), self._wrong, self._epsilon)
+            rows = [(_bit_sums(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
             tops = np.empty((len(rows), max((row.size for row, _ in rows), default=0)), dtype=np.int64)
             values = np.empty(tops.shape)
             for index, (row, divergences) in enumerate(rows):

@@ -27,7 +27,7 @@ n and delta grows with N.
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 
 import numpy as np
 
@@ -136,7 +136,8 @@ def _tighten_epsilon(epsilon: float, classes: Classes, delta: float, *, shuffler
     known = min(epsilon, local_epsilon(classes.flip_probability, classes.num_classes))
     if classes.num_classes == 2 or classes.flip_probability == 0 or known == 0 or delta == 0:
         return known  # no third class hides the victim, or there is nothing to gain
-    return pool_search.invert_profile(lambda point: pool_delta(classes, point, shuffler=shuffler), delta, most=known)
+    profile = partial(pool_delta, classes, shuffler=shuffler)
+    return pool_search.invert_profile(profile, delta, most=known, num_classes=classes.num_classes)
 
 
 def shuffled(classes: Classes) -> Pair:

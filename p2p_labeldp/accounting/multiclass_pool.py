@@ -28,18 +28,18 @@ allowance for this error is put into their weights, and not only into the result
 import math
 from dataclasses import dataclass
 from functools import cached_property
+from typing import NamedTuple
 
 import numpy as np
 
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, likely_range, pmf
-from p2p_labeldp.accounting.distributions.bit_draws import TAIL, BitSums, bit_sums, grid
+from p2p_labeldp.accounting.distributions.bit_draws import TAIL, grid, sorted_draws
 from p2p_labeldp.accounting.distributions.block_divergences import Ints
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING
 from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT, factor_of
 
-_LAST_CELL_PROBABILITY = (
-    1e-11  # the largest n, which have this probability together, share a cell; they would take half of the time
-)
+_LAST_CELL_PROBABILITY = 1e-11  # the largest n with this probability together share a cell; that halves the time
 _MAX_DRAWS_PER_MEMBER = 32  # with more selections for each member, N is beyond the tables, and counts as unlimited
 _SUBTRACTION_ERROR = 1e-15  # absolute error of a difference of two probabilities
 _STEP_ERROR = 2e-13  # relative error that ``_binomials`` can add with each further count of a window
@@ -51,7 +51,8 @@ class PoolBound:
 
     The table of the mean over j depends only on the size of the pool, and the table of the probabilities of N only on
     the number of selections. Both have a row for each cell and a column for each N, and both are kept, because the
-    search of a roster asks for many combinations of the two.
+    search of a roster asks for many combinations of the two. What does not depend on epsilon is kept beyond this
+    object, for the next point of a profile or a search.
 
     Args:
         pools: The smallest and the largest p that will be asked for.
@@ -72,10 +73,9 @@ class PoolBound:
         self._doubt = math.expm1(min(epsilon, MAX_EXPONENT)) * other * (1 - ROUNDING)
         self._fair = 2 * other
         self._third = min(1.0, (num_classes - 2) * other / (1 - self._fair)) if num_classes > 2 else 0.0
-        self._low, self._high = _group_into_cells(pools, self._fair)
+        self._cells = _group_into_cells(pools, self._fair)
         self._selectable = selectable
         self._by_pool: dict[int, Floats] = {}
-        self._by_selections: dict[int | None, Floats] = {}
 
     def delta(self, pool: int, selections: int | None) -> float:
         """Returns an upper bound on delta.
@@ -88,42 +88,23 @@ class PoolBound:
             return 0.0
         if pool not in self._by_pool:
             self._by_pool[pool] = self._divergences(pool)
-        if selections not in self._by_selections:
-            self._by_selections[selections] = self._draw_probabilities(selections)
-        total = float(np.vdot(self._by_pool[pool], self._by_selections[selections]))
+        total = float(np.vdot(self._by_pool[pool], _draw_probabilities(self._cells, selections, self._selectable)))
         return min(self.local, total * (1 + ROUNDING) + _OMITTED_MASS)
 
     @cached_property
-    def _tables(self) -> list[BitSums]:
-        return [bit_sums(n) for n in self._low.tolist()]
-
-    @cached_property
-    def _unlimited_columns(self) -> Ints:
-        """For each cell, the column of unlimited draws, which follows the columns of its tabulated N."""
-        return np.array([tables.tops.size for tables in self._tables])
-
-    @cached_property
     def _terms(self) -> _Terms:
-        cells = []
-        columns = []
-        excesses = []
-        sums = []
-        for cell, tables in enumerate(self._tables):
-            unlimited = tables.sums[0][None], tables.sums[1][None]
-            for first, (with_a, with_b) in ((0, tables.reported), (tables.tops.size, unlimited)):
-                excess = self._keep * with_a - self._lose * with_b
-                kept = excess > TAIL / max(1, excess.shape[1])
-                columns.append(first + np.nonzero(kept)[0])
-                cells.append(np.full(columns[-1].size, cell))
-                excesses.append(excess[kept])
-                sums.append(with_a[kept] + with_b[kept])
-        cell_of_term = np.concatenate(cells)
-        excess = np.concatenate(excesses)
-        cost = self._doubt * np.concatenate(sums) / (self._high + 1)[cell_of_term]
+        ratio = self._keep / self._lose * (1 + ROUNDING) if self._lose else math.inf
+        of_cells = [sorted_draws(n).below(ratio) for n in self._cells.low]
+        column, with_a, with_b, least = np.concatenate(of_cells, axis=1)
+        excess = self._keep * with_a - self._lose * with_b
+        kept = np.flatnonzero(excess > least)
+        cell = np.repeat(np.arange(len(of_cells)), [entries.shape[1] for entries in of_cells]).take(kept)
+        excess = excess.take(kept)
+        cost = self._doubt * (with_a + with_b).take(kept) / (self._cells.high + 1).take(cell)
         with np.errstate(all="ignore"):  # j costs nothing at epsilon 0, or without flips
             last = np.minimum(excess / cost, 2.0**62).astype(np.int64)
-        place = cell_of_term * (self._unlimited_columns.max() + 1) + np.concatenate(columns)
-        return _Terms(cell_of_term, place, excess, cost, last)
+        columns = int(_unlimited_columns(self._cells.low).max()) + 1
+        return _Terms(cell, cell * columns + column.take(kept).astype(np.int64), columns, excess, cost, last)
 
     def _divergences(self, pool: int) -> Floats:
         """Returns the table of the sum over t, averaged over j and multiplied by the probability of the cell.
@@ -132,73 +113,99 @@ class PoolBound:
         (k - j)_+. So two cumulative sums for each cell give the means of all its terms.
         """
         terms = self._terms
-        trials = np.maximum(pool - 1 - self._high, 0)
-        start, probabilities = _binomials(trials, np.full(trials.size, self._third))
-        width = probabilities.shape[1] + 1  # the first column stands for all k below the start, where a term is 0
-        at_most, short_by = np.zeros((2, trials.size, width))
-        np.cumsum(probabilities, axis=1, out=at_most[:, 1:])
-        np.cumsum(at_most[:, :-1], axis=1, out=short_by[:, 1:])
-        before = (start - 1).take(terms.cell)
+        of_cell, before, at_most, short_by = _hiding_members(self._cells, pool - 1, self._fair, self._third)
+        cells, width = at_most.shape
+        before = before.take(terms.cell)
         column = np.clip(terms.last - before, 0, width - 1)
         index = terms.cell * width + column
         means = np.maximum(terms.excess - terms.cost * (before + column), 0.0) * at_most.take(index)
         means += terms.cost * short_by.take(index)
-        table = np.bincount(terms.place, means, trials.size * (self._unlimited_columns.max() + 1)).reshape(
-            trials.size, -1
-        )
-        weighted: Floats = table * self._probabilities_of_cells(pool - 1)[:, None]
+        table = np.bincount(terms.place, means, cells * terms.columns).reshape(cells, -1)
+        weighted: Floats = table * of_cell[:, None]
         return weighted
 
-    def _probabilities_of_cells(self, others: int) -> Floats:
-        bottom, top = int(self._low[0]), int(self._high[-1])
-        probabilities = np.zeros(top - bottom + 1)
-        reach = min(others, top)
-        probabilities[: reach - bottom + 1] = pmf(others, self._fair, bottom, reach)
-        return np.add.reduceat(probabilities, self._low - bottom)
 
-    def _draw_probabilities(self, selections: int | None) -> Floats:
-        """Returns the table of the probability that N is rounded up to the number of draws of each column."""
-        unlimited = self._unlimited_columns
-        table = np.zeros((unlimited.size, unlimited.max() + 1))
-        tabulated = np.count_nonzero(unlimited)
-        if selections is None or selections > _MAX_DRAWS_PER_MEMBER * self._selectable or not tabulated:
-            table[np.arange(unlimited.size), unlimited] = 1.0
-            return table
-        table[tabulated:, 0] = 1.0  # the cells with the most fair bits have only the column of unlimited draws
-        fractions = (self._high[:tabulated] + 1) / self._selectable
-        start, probabilities = _binomials(np.full(tabulated, selections), fractions)
-        places = self._places_of_draws
-        draws = np.minimum(start[:, None] + np.arange(probabilities.shape[1]), places.shape[1] - 1)
-        place = np.take_along_axis(places, draws, axis=1)
-        return table + np.bincount(place.ravel(), probabilities.ravel(), table.size).reshape(table.shape)
+class _Cells(NamedTuple):
+    """Groups of the values of n: the smallest of each cell, and the largest of the last one."""
 
-    @cached_property
-    def _places_of_draws(self) -> Ints:
-        """For each cell with tables and each N, the index in a flattened table. The last N is beyond all tables."""
-        tops = [tables.tops for tables in self._tables if tables.tops.size]
-        draws = np.arange(tops[-1][-1] + 2)
-        columns = self._unlimited_columns.max() + 1
-        return np.array(
-            [cell * columns + np.searchsorted(tops_of_cell, draws) for cell, tops_of_cell in enumerate(tops)]
-        )
+    low: tuple[int, ...]
+    top: int
+
+    @property
+    def high(self) -> Ints:
+        """The largest n of each cell."""
+        return np.array((*self.low[1:], self.top + 1)) - 1
+
+
+@array_cache(megabytes=16, size_of=lambda arrays: sum(array.nbytes for array in arrays))
+def _hiding_members(cells: _Cells, others: int, fair: float, third: float) -> tuple[Floats, Ints, Floats, Floats]:
+    """Returns the distributions of n and j among the ``others``, each with a row for each cell.
+
+    They are the probability of the cell; a value of k below all likely j; and from this k on, P(j <= k) and the mean of
+    (k - j)_+.
+    """
+    bottom = cells.low[0]
+    reach = min(others, cells.top)
+    of_n = np.zeros(cells.top - bottom + 1)
+    of_n[: reach - bottom + 1] = pmf(others, fair, bottom, reach)
+    trials = np.maximum(others - cells.high, 0)
+    start, of_j = _binomials(trials, np.full(trials.size, third))
+    at_most, short_by = np.zeros((2, trials.size, of_j.shape[1] + 1))
+    np.cumsum(of_j, axis=1, out=at_most[:, 1:])
+    np.cumsum(at_most[:, :-1], axis=1, out=short_by[:, 1:])
+    return np.add.reduceat(of_n, np.array(cells.low) - bottom), start - 1, at_most, short_by
+
+
+@array_cache(megabytes=8)
+def _draw_probabilities(cells: _Cells, selections: int | None, selectable: int) -> Floats:
+    """Returns the table of the probability that N is rounded up to the number of draws of each column."""
+    unlimited = _unlimited_columns(cells.low)
+    table = np.zeros((unlimited.size, unlimited.max() + 1))
+    tabulated = np.count_nonzero(unlimited)
+    if selections is None or selections > _MAX_DRAWS_PER_MEMBER * selectable or not tabulated:
+        table[np.arange(unlimited.size), unlimited] = 1.0
+        return table
+    table[tabulated:, 0] = 1.0  # the cells with the most fair bits have only the column of unlimited draws
+    fractions = (cells.high[:tabulated] + 1) / selectable
+    start, probabilities = _binomials(np.full(tabulated, selections), fractions)
+    places = _places_of_draws(cells.low)
+    draws = np.minimum(start[:, None] + np.arange(probabilities.shape[1]), places.shape[1] - 1)
+    place = np.take_along_axis(places, draws, axis=1)
+    return table + np.bincount(place.ravel(), probabilities.ravel(), table.size).reshape(table.shape)
+
+
+@array_cache(megabytes=1)
+def _unlimited_columns(low: tuple[int, ...]) -> Ints:
+    """Returns for each cell the column of unlimited draws, which follows the columns of its tabulated N."""
+    return np.array([sorted_draws(n).tops.size for n in low])
+
+
+@array_cache(megabytes=8)
+def _places_of_draws(low: tuple[int, ...]) -> Ints:
+    """Returns for each cell with tables and each N the index in a flattened table. The last N is beyond all tables."""
+    tops = [draws.tops for draws in map(sorted_draws, low) if draws.tops.size]
+    counts = np.arange(tops[-1][-1] + 2)
+    columns = _unlimited_columns(low).max() + 1
+    return np.array([cell * columns + np.searchsorted(of_cell, counts) for cell, of_cell in enumerate(tops)])
 
 
 @dataclass(frozen=True, slots=True)
 class _Terms:
     """The terms of the sum that can be positive. Each is ``excess`` - ``cost`` j, and positive up to j = ``last``.
 
-    ``cell`` is a term's row in the tables, and ``place`` its index in a flattened table.
+    ``cell`` is a term's row in the tables, and ``place`` its index in a flattened table of so many ``columns``.
     """
 
     cell: Ints
     place: Ints
+    columns: int
     excess: Floats
     cost: Floats
     last: Ints
 
 
-def _group_into_cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
-    """Groups the values of n that are likely in any of the pools. Returns the smallest and largest n of each cell."""
+def _group_into_cells(pools: tuple[int, int], fair: float) -> _Cells:
+    """Groups the values of n that are likely in any of the pools."""
     bottom = likely_range(pools[0] - 1, fair, TAIL)[0]
     top = likely_range(pools[1] - 1, fair, TAIL)[1]
     points = grid()
@@ -206,7 +213,7 @@ def _group_into_cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
     low = points[first - 1 : end]
     from_here = np.cumsum(pmf(pools[1] - 1, fair, int(low[0]), top)[::-1])[::-1][low - low[0]]
     low = low[: np.count_nonzero(from_here > _LAST_CELL_PROBABILITY) + 1]
-    return low, np.append(low[1:] - 1, top)
+    return _Cells(tuple(low.tolist()), top)
 
 
 def _binomials(trials: Ints, fractions: Floats) -> tuple[Ints, Floats]:

@@ -16,12 +16,14 @@ Rosters without an agreed pool use the same search, with the bound of ``looser_c
 
 import heapq
 import math
+from collections.abc import Sequence
 from functools import lru_cache
 from typing import Protocol
 
 from p2p_labeldp.accounting.added_delta import added_delta, bias_exponent, needs_bias_factor
 from p2p_labeldp.accounting.looser_class_bound import LooserBounds
 from p2p_labeldp.accounting.multiclass_pool import PoolBound
+from p2p_labeldp.accounting.ranges import ROUGH
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.roster_colluders import remainder
 from p2p_labeldp.accounting.rule import Rule
@@ -43,6 +45,8 @@ class ClassRoster:
         self.least = rest.least
         self.known = rest.known
         self.hit = rest.hit
+        # Without an agreed pool, the largest delta is usually slightly above the roster's minimum.
+        self.likely_worst_pool = rest.least if case in (Case.LATE, Case.POOL) else holding + (size - holding) // 4
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
         """Returns whether the bound at ``epsilon`` is at most ``delta``. Stops as soon as this is decided."""
@@ -65,15 +69,21 @@ class ClassRoster:
         total = self._total_delta(bounds, bounds.bound(pool, pool))
         return math.log(total / delta) if delta > 0 else math.inf
 
-    def delta(self, flip_probability: float, epsilon: float) -> float:
-        """Returns an upper bound on the roster's delta at ``epsilon``, whichever members fail to answer."""
+    def deltas(self, flip_probability: float, epsilons: Sequence[float], *, rough: bool = False) -> list[float]:
+        """Returns an upper bound on the roster's delta at each of the ``epsilons``, whichever members fail to answer.
+
+        If ``rough`` is set, the search for the worst pool can end with a bound that is up to 0.3 % larger.
+        """
+        return [self._delta(flip_probability, epsilon, ROUGH if rough else 0.0) for epsilon in epsilons]
+
+    def _delta(self, flip_probability: float, epsilon: float, tolerance: float) -> float:
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local == 0:
             return 0.0
-        delta = self._max_total_delta(bounds)
+        delta = self._max_total_delta(bounds, tolerance)
         sharper_bounds = self._bounds_for(flip_probability, epsilon, delta)
         if sharper_bounds is not bounds:
-            delta = min(delta, self._max_total_delta(sharper_bounds))
+            delta = min(delta, self._max_total_delta(sharper_bounds, tolerance))
         return delta
 
     def _bounds_for(self, flip_probability: float, epsilon: float, delta: float) -> _Bounds:
@@ -84,8 +94,9 @@ class ClassRoster:
             return _pool_bounds_with_factor(self, flip_probability, epsilon, exponent)
         return bounds
 
-    def _max_total_delta(self, bounds: _Bounds) -> float:
-        worst_bound, _ = self._find_worst_pool(bounds, 0.0)
+    def _max_total_delta(self, bounds: _Bounds, tolerance: float) -> float:
+        likely = bounds.bound(self.likely_worst_pool, self.likely_worst_pool)
+        worst_bound, _ = self._find_worst_pool(bounds, likely + tolerance * self._total_delta(bounds, likely))
         return min(bounds.local, self._total_delta(bounds, worst_bound))
 
     def _total_delta(self, bounds: _Bounds, bound: float) -> float:

@@ -6,6 +6,8 @@ from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 
 LEAST_FLIP = 1e-300
 """Smallest flip probability that is evaluated. Below it, products underflow and e^eps is close to overflow."""
+ROUGH = 3e-3
+"""Relative tolerance of the deltas of a profile that is composed with others. The total rises by about as much."""
 
 
 def check_count(value: int, field: str, least: int = 1) -> int:

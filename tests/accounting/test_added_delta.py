@@ -39,10 +39,10 @@ def test_the_factor_covers_the_relative_errors_of_all_selections_and_flips():
 
 @pytest.mark.parametrize("classes", [2, 3])
 def test_the_term_is_part_of_the_printed_delta_and_of_a_peers_check(classes, monkeypatch):
-    without_bias = new_roster(classes).delta(FLIP, EPSILON)
+    without_bias = new_roster(classes).deltas(FLIP, [EPSILON])[0]
     monkeypatch.setattr(added_delta, "INDEX_BIAS", EXAGGERATED_BIAS)
     added = added_delta.added_delta(SIZE, MINIMUM, FLIP, EPSILON, classes, case=Case.POOL)
-    assert new_roster(classes).delta(FLIP, EPSILON) == pytest.approx(without_bias + added)
+    assert new_roster(classes).deltas(FLIP, [EPSILON])[0] == pytest.approx(without_bias + added)
     assert not new_roster(classes).fits(FLIP, EPSILON, without_bias + added / 2)
 
 
@@ -60,7 +60,7 @@ def test_with_two_classes_the_factor_lowers_epsilon_and_multiplies_delta(monkeyp
 
 def test_with_more_classes_the_factor_lowers_epsilon_and_multiplies_delta(monkeypatch):
     exponent = 0.01
-    expected = math.exp(exponent) * new_roster(3).delta(FLIP, EPSILON - 2 * exponent)
+    expected = math.exp(exponent) * new_roster(3).deltas(FLIP, [EPSILON - 2 * exponent])[0]
     use_the_factor(multiclass_rosters, exponent, monkeypatch)
     assert new_roster(3).fits(FLIP, EPSILON, 1.0001 * expected)
     assert not new_roster(3).fits(FLIP, EPSILON, 0.9999 * expected)

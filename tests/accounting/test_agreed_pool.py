@@ -298,7 +298,7 @@ def test_the_fast_check_agrees_with_the_exact_sum_in_drawn_rosters():
 @pytest.mark.parametrize("colluders", [0, 2])
 def test_the_bound_for_huge_rosters_covers_the_exact_sum(colluders):
     roster = TwoClassRoster(120, 90, colluders, Case.POOL, Rule.CURIOUS)
-    assert roster.delta(0.1, 0.5) <= roster.bound(0.1, 0.5, 1e-9)
+    assert roster.deltas(0.1, [0.5])[0] <= roster.bound(0.1, 0.5, 1e-9)
 
 
 @pytest.mark.slow

@@ -52,9 +52,9 @@ def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(
     of_the_roster = planning.roster_profile(
         size, ready, float(flip), epsilon, colluders, num_classes=num_classes, rule=Rule.VERSION_0_2
     )
-    assert exact <= late.delta(float(flip), epsilon) <= of_the_roster
+    assert exact <= late.deltas(float(flip), [epsilon])[0] <= of_the_roster
     if (num_classes, colluders) == (2, 0):
-        assert late.worst_pool(float(flip), epsilon) == pytest.approx(float(exact), rel=1e-9)
+        assert late.worst_open_pool(float(flip), epsilon) == pytest.approx(float(exact), rel=1e-9)
 
 
 @pytest.mark.slow
@@ -64,7 +64,7 @@ def test_the_fast_check_and_the_bound_of_large_rosters_agree_with_the_exact_sum(
     size, holding, flip, epsilon, colluders
 ):
     late = TwoClassRoster(size, holding, colluders, Case.LATE, Rule.VERSION_0_2)
-    exact = late.delta(flip, epsilon)
+    exact = late.deltas(flip, [epsilon])[0]
     assert late.fits(flip, epsilon, 1.002 * exact)
     assert not late.fits(flip, epsilon, 0.9999 * exact)
     assert exact <= late.bound(flip, epsilon, 1e-3 * exact)

@@ -136,7 +136,7 @@ def test_a_roster_has_the_bound_of_its_worst_pool_without_the_colluders(minimum,
 
 def test_a_range_of_n_rounds_each_quantity_in_the_direction_that_raises_delta(monkeypatch):
     """The range 0..3 takes U and V from n = 0, where any draw shows the victim's flipped label, and w and N from 3."""
-    monkeypatch.setattr(multiclass_pool, "_group_into_cells", lambda *_: (np.array([0]), np.array([3])))
+    monkeypatch.setattr(multiclass_pool, "_group_into_cells", lambda *_: multiclass_pool._Cells((0,), 3))
     flip = 0.4
     q = flip / 2
     factor = math.exp(0.4)
@@ -150,12 +150,26 @@ def test_a_range_of_n_rounds_each_quantity_in_the_direction_that_raises_delta(mo
     assert bound == pytest.approx(probability_of_range * probability_of_a_draw * mean_term, rel=1e-8)
 
 
-def test_a_number_of_draws_without_a_table_is_rounded_up(monkeypatch):
+@pytest.fixture
+def forget_tables():
+    """Returns a function that empties the caches, for a test that changes the tables. It also runs after the test."""
+    grid = bit_draws.grid
+
+    def forget():
+        for function in (grid, *vars(multiclass_pool).values()):
+            if hasattr(function, "cache_clear"):
+                function.cache_clear()
+
+    yield forget
+    forget()
+
+
+def test_a_number_of_draws_without_a_table_is_rounded_up(monkeypatch, forget_tables):
     setting = {"size": 6, "pool": 4, "classes": 3, "flip": 0.4, "epsilon": 0.4}
     with_all_tables = pool_bound(**setting)
     even_numbers = np.arange(0, 200, 2)
     monkeypatch.setattr(bit_draws, "grid", lambda: even_numbers)  # only for N; the ranges of n keep their grid
-    monkeypatch.setattr(multiclass_pool, "bit_sums", bit_draws.bit_sums.__wrapped__)  # without its cache
+    forget_tables()
     assert pool_bound(**setting) > 1.001 * with_all_tables
 
 
@@ -191,10 +205,9 @@ def test_the_bound_has_the_values_of_a_second_program(vector):
     ("classes", "flip", "epsilon"), depth.cases([(3, 0.4, 0.4), (10, 0.6, 0.7)], usual=[(10, 0.6, 0.7)])
 )
 @pytest.mark.parametrize("selections", [8, 36, 120])
-def test_cells_and_short_tables_only_raise_the_bound(monkeypatch, classes, flip, epsilon, selections):
+def test_cells_and_short_tables_only_raise_the_bound(monkeypatch, forget_tables, classes, flip, epsilon, selections):
     def bound_from_new_tables():
-        bit_draws.grid.cache_clear()
-        bit_draws.bit_sums.cache_clear()
+        forget_tables()
         return PoolBound(classes, flip, epsilon, pools=(30, 40), selectable=40).delta(36, selections)
 
     formula = formula_delta(40, 36, classes, flip, epsilon, selections=selections)
@@ -245,7 +258,7 @@ def test_every_roster_that_version_0_5_accepted_is_still_accepted():
         flip = looser_rosters.planned_flip(size, holding, epsilon, classes)
         assert planning.roster_fits(size, holding, flip, epsilon, size**-2, num_classes=classes, rule=Rule.MALICIOUS)
         for rule, colluders in product((Rule.MALICIOUS, Rule.CURIOUS), (0, 1)):
-            earlier = looser_rosters.roster(size, holding, classes, rule, colluders).delta(flip, epsilon)
+            earlier = looser_rosters.roster(size, holding, classes, rule, colluders).deltas(flip, [epsilon])[0]
             delta = planning.roster_profile(size, holding, flip, epsilon, colluders, num_classes=classes, rule=rule)
             assert delta <= earlier * (1 + planning.MARGIN) + 1e-15
 
@@ -286,6 +299,6 @@ def test_extreme_values_give_a_bound_between_zero_and_the_flip_alone(classes):
 
 
 def test_the_search_for_epsilon_returns_its_limit_if_nothing_smaller_holds():
-    assert pool_search.invert_profile(lambda _: 1.0, 0.5, most=2.0) == 2.0
-    assert pool_search.invert_profile(lambda _: 1.0, 0.5, most=1e-12) == 1e-12
-    assert pool_search.invert_profile(lambda _: 0.1, 0.5, most=2.0) == 0.0
+    assert pool_search.invert_profile(lambda _: 1.0, 0.5, most=2.0, num_classes=3) == 2.0
+    assert pool_search.invert_profile(lambda _: 1.0, 0.5, most=1e-12, num_classes=3) == 1e-12
+    assert pool_search.invert_profile(lambda _: 0.1, 0.5, most=2.0, num_classes=3) == 0.0

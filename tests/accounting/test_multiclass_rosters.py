@@ -170,7 +170,7 @@ def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
 
 @pytest.mark.medium
 def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):
-    fine = ClassRoster(150, 143, 0, 3, Case.MISSING, Rule.VERSION_0_2).delta(0.3, 0.3)
+    fine = ClassRoster(150, 143, 0, 3, Case.MISSING, Rule.VERSION_0_2).deltas(0.3, [0.3])[0]
     coarser_settings = [
         (bit_draws, "FINE", 8),
         (looser_class_bound, "LARGEST_N", 5),
@@ -180,10 +180,10 @@ def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch)
         with monkeypatch.context() as coarser:
             coarser.setattr(module, name, value)
             bit_draws.grid.cache_clear()
-            bit_draws.bit_sums.cache_clear()
-            coarse = ClassRoster(150, 143, 0, 3, Case.MISSING, Rule.VERSION_0_2).delta(0.3, 0.3)
+            looser_class_bound._bit_sums.cache_clear()
+            coarse = ClassRoster(150, 143, 0, 3, Case.MISSING, Rule.VERSION_0_2).deltas(0.3, [0.3])[0]
         bit_draws.grid.cache_clear()
-        bit_draws.bit_sums.cache_clear()
+        looser_class_bound._bit_sums.cache_clear()
         assert fine * (1 - 1e-9) <= coarse < 20 * fine
         assert coarse != fine
 

@@ -196,7 +196,7 @@ def test_the_bound_of_large_rosters_is_above_the_exact_delta(case, rule):
     for size, loss, colluders in ((60, 0.05, 0), (90, 0.1, 1), (120, 0.0, 0)):
         plan = planning.plan_roster(size, 1.0, loss, rule=Rule.CURIOUS)
         roster = TwoClassRoster(size, plan.holding_minimum, colluders, case, rule)
-        exact = roster.delta(plan.flip_probability, 1.0)
+        exact = roster.deltas(plan.flip_probability, [1.0])[0]
         assert exact <= roster.bound(plan.flip_probability, 1.0, 1e-3 * exact)
 
 

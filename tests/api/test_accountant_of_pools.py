@@ -12,7 +12,7 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.api.simulation import account_of
-from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, UnsupportedComposition
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results.adversaries import rule_of
@@ -99,3 +99,14 @@ def test_the_account_of_a_run_has_the_rule_of_each_roster():
     accountant = account_of(run, kinds.named("resampling"), seeded=False)
     assert {members.adversary for members in accountant.parts[0].clusters} == {"malicious", "curious"}
     assert accountant.epsilon() == 1.0
+
+
+def test_a_saved_account_opens_even_if_its_total_is_now_slightly_above_its_budget():
+    spent = Accountant()
+    for _ in range(2):
+        spent.labels(cluster_size=25, epsilon=0.5, adversary="malicious")
+    total = spent.epsilon(1e-5)
+    opened = Accountant.from_json(spent.to_json().replace('"budget":null', f'"budget":[{total / 1.005},1e-5]'))
+    assert opened.epsilon(1e-5) == total
+    with pytest.raises(BudgetExhausted):
+        opened.labels(cluster_size=25, epsilon=0.5, adversary="malicious")

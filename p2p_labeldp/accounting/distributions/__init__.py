@@ -10,5 +10,6 @@ T is the number of reports with label 1. A and B, in code ``zero`` and ``one``, 
 - ``lower_tail``: the lower tail of T, for any number of members
 - ``roster_blocks``: decides for many rosters at once whether they meet their targets. It sums the deltas of
   ``block_divergences`` over the numbers of reports in ``pool_reports``
+- ``worst_pools``: the delta of one such roster with an agreed pool, at many epsilons; ``open_pools``: without one
 - ``bit_draws``: tables for the bounds with more than two classes
 """

@@ -2,7 +2,7 @@
 
 With more than two classes, a *fair bit* is a flipped label that is one of the victim's two possible labels, each with
 the same probability. The bounds of ``multiclass_pool`` and of ``looser_class_bound`` are sums over these tables. The
-tables depend on no flip probability, epsilon or number of classes, so each is computed once in a process.
+tables depend on no flip probability, epsilon or number of classes, so they are kept.
 """
 
 from dataclasses import dataclass
@@ -10,6 +10,7 @@ from functools import lru_cache
 
 import numpy as np
 
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.distributions.binomial import LOG_ZERO, Floats, half_width, log_factorials, pmf
 from p2p_labeldp.accounting.distributions.block_divergences import Ints
 
@@ -40,8 +41,49 @@ class BitSums:
     reported: tuple[Floats, Floats]
     """Shape (len(tops), largest N + 1)."""
 
+    @property
+    def nbytes(self) -> int:
+        return sum(table.nbytes for table in (*self.sums, *self.reported))
 
-@lru_cache(maxsize=512)
+
+@dataclass(frozen=True, slots=True, eq=False)
+class SortedDraws:
+    """The entries of ``BitSums`` that are not negligible, beginning with those that most suggest the victim's bit 0.
+
+    A hockey-stick divergence sums the entries up to some ratio, which are usually a small part of the tables.
+    """
+
+    tops: Ints
+    ratios: Floats
+    """Probability given the bit 1, divided by that given the bit 0. It ascends."""
+    entries: Floats
+    """Four rows: the index of N in ``tops``, or their number for the sum itself; the probabilities given the bit 0 and
+    1; and the share of ``TAIL`` that may be left out for this entry."""
+
+    @property
+    def nbytes(self) -> int:
+        return self.ratios.nbytes + self.entries.nbytes
+
+    def below(self, ratio: float) -> Floats:
+        """Returns the ``entries`` up to ``ratio``."""
+        return self.entries[:, : self.ratios.searchsorted(ratio, side="right")]
+
+
+@array_cache(megabytes=64)
+def sorted_draws(n: int) -> SortedDraws:
+    tables = bit_sums(n)
+    parts = []
+    for first, (zero, one) in ((0, tables.reported), (tables.tops.size, (tables.sums[0][None], tables.sums[1][None]))):
+        least = TAIL / max(1, zero.shape[1])
+        kept = zero > least / 2
+        rows = first + np.nonzero(kept)[0]
+        parts.append((rows, zero[kept], one[kept], np.full(rows.size, least)))
+    entries = np.concatenate(parts, axis=1)
+    ratios = entries[2] / entries[1]
+    order = np.argsort(ratios, kind="stable")
+    return SortedDraws(tables.tops, ratios[order], entries.take(order, axis=1))
+
+
 def bit_sums(n: int) -> BitSums:
     bits = pmf(n, 0.5, 0, n)
     sums = np.append(bits, 0.0), np.append(0.0, bits)

@@ -107,13 +107,14 @@ def _window_of_reports(
 def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
     """Returns odds^t for t = first .. first + count - 1, shape (n, fractions, count).
 
-    Each power is a product of two factors, which saves calls of exp.
+    Each power is a product of two factors, which saves calls of exp. The fractions are the inner axis of that product,
+    because NumPy is slow on a short one.
     """
-    eights = np.arange(0, count, 8)
-    coarse = np.exp(np.minimum(log_odds[:, :, None] * (first[:, None] + eights)[:, None, :], 600.0))
-    fine = np.exp(np.minimum(log_odds[:, :, None] * np.arange(8), 80.0))
-    product = coarse[..., None] * fine[:, :, None, :]
-    powers: Floats = product.reshape(*log_odds.shape, -1)[:, :, :count]
+    eights = first[:, None] + np.arange(0, count, 8)
+    coarse = np.exp(np.minimum(eights[:, :, None] * log_odds[:, None, :], 600.0))
+    fine = np.exp(np.minimum(np.arange(8)[:, None] * log_odds[:, None, :], 80.0))
+    product = coarse[:, :, None, :] * fine[:, None, :, :]
+    powers: Floats = product.reshape(len(first), -1, log_odds.shape[1])[:, :count].mT
     return powers
 
 

@@ -29,6 +29,7 @@ N ~ Bin(last, low/s) replaces the first two facts; see ``pool_reports``.
 
 import math
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -38,12 +39,20 @@ from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials
 from p2p_labeldp.accounting.distributions.block_divergences import Ints, binomial_probabilities, divergences
 
 BATCH = 192  # blocks whose arrays are computed together; they stay in the processor's cache
+BATCH_MEMBERS = 30_000  # limits a batch of large rosters likewise: its blocks times their members
 STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
 MANY_NODES = 64  # most steps in the number of reports at which a single case is evaluated
 TERMS = 12  # terms of a binomial tail that are summed; a geometric series bounds the rest
 CUT = 1e-4  # mass that can be truncated from each distribution, as a fraction of the target delta
 FIRST_BLOCKS = ((0, 0, 11), (1, 1, 5), (2, 3, 4), (4, 8, 3), (9, 20, 2), (21, 70, 1), (71, 10**9, 1))
 """Initial blocks: the range j1, j2 of label counts, and the number of parts into which the pools are divided."""
+
+
+class PoolLabels(NamedTuple):
+    """A pool of ``size`` members, of whom ``unlike`` besides the victim have the rarer true label."""
+
+    size: int
+    unlike: int
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -111,6 +120,12 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
         upper = np.array((roster, upper_first, last, start, max_unlike))
         blocks = np.concatenate((np.array(lower), upper[:, upper[1] <= upper[2]]), axis=1)
     return pools, unlike
+
+
+def ratio_of_pool(roster: Rosters, pool: PoolLabels) -> float:
+    """Returns delta of one pool divided by its limit, as ``first_failures`` computes it. The batch has one roster."""
+    block = np.array([[0, pool.size, pool.size, pool.unlike, pool.unlike]]).T
+    return float(_delta_ratios(roster, block, every=True)[0])
 
 
 def _sample_blocks(roster: Ints) -> npt.NDArray[np.bool_]:
@@ -208,8 +223,9 @@ def _delta_ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Flo
     low = unknown - (np.minimum(max_unlike, (unknown - 1) // 2) - min_unlike)
     ratios = np.empty(len(roster))
     order = np.lexsort((rosters.size[roster], min_unlike))
-    for start in range(0, len(roster), BATCH):
-        part = order[start : start + BATCH]
+    batch = min(BATCH, 1 + BATCH_MEMBERS // int(rosters.size[roster].max()))
+    for start in range(0, len(roster), batch):
+        part = order[start : start + batch]
         i = roster[part]
         if every or rosters.late:
             nodes = _every_node(rosters, i, low[part], last[part])

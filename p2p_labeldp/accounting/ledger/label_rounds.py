@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
 ROSTER_POINTS = 40
-"""Points at which the profile of a roster is evaluated. Each takes 30 ms at 100 members."""
+"""Points at which the profile of a roster is evaluated."""
 LEAST_DELTA = 1e-14
 """Smallest delta down to which the evaluation points of a roster's profile are densely spaced."""
 
@@ -210,7 +210,14 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             levels = np.geomspace(all_answer[0], LEAST_DELTA, ROSTER_POINTS)
             wanted = np.array([0, *np.searchsorted(-all_answer, -levels), np.count_nonzero(local)])
             indices = np.unique(np.minimum(wanted, len(EPSILONS) - 1))  # the local epsilon can lie beyond the grid
-            deltas = [self._delta(members, colluders, float(EPSILONS[index])) for index in indices]
+            deltas = planning.roster_deltas(
+                *_roster_arguments(members),
+                EPSILONS[indices].tolist(),
+                colluders,
+                num_classes=self.num_classes,
+                rule=members.rule,
+                rough=True,
+            )
             interpolated: Floats = np.interp(np.exp(EPSILONS), np.exp(EPSILONS[indices]), deltas)
             return interpolated
         if self.exchange == PERMUTE:

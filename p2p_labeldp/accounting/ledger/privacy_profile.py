@@ -13,13 +13,13 @@ covered, so values at negative epsilon follow: delta(-e) = 1 - exp(-e) (1 - delt
 from __future__ import annotations
 
 import math
-from functools import lru_cache
 from typing import TYPE_CHECKING
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting import library, multiclass
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster, worst_count
@@ -87,7 +87,7 @@ def is_affordable(cluster: Cluster) -> bool:
     return accounted(cluster, MOST_VARIANCE) == cluster
 
 
-@lru_cache(maxsize=1024)
+@array_cache(megabytes=16)
 def of_cluster(cluster: Cluster) -> Floats:
     """Returns the privacy profile of a two-class cluster of s members against the learner, for the worst labels.
 

@@ -18,11 +18,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from functools import lru_cache
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.ledger import privacy_profile, sum_of_releases
 from p2p_labeldp.accounting.ledger.privacy_profile import CONVOLUTION_ERROR, EPSILONS
@@ -129,7 +129,7 @@ def _area(profile: Floats) -> float:
     return float(profile[:-1] @ np.diff(EPSILONS))
 
 
-@lru_cache(maxsize=1024)
+@array_cache(megabytes=16)
 def _profile(option: Option, view: str) -> Floats:
     """Returns delta of the option's releases at each of ``EPSILONS``."""
     counts = dict(option)
