@@ -125,7 +125,7 @@ class PoolBound:
         return weighted
 
 
-class _Cells(NamedTuple):
+class _FairBitCells(NamedTuple):
     """Groups of the values of n: the smallest of each cell, and the largest of the last one."""
 
     low: tuple[int, ...]
@@ -138,7 +138,9 @@ class _Cells(NamedTuple):
 
 
 @array_cache(megabytes=16, size_of=lambda arrays: sum(array.nbytes for array in arrays))
-def _hiding_members(cells: _Cells, others: int, fair: float, third: float) -> tuple[Floats, Ints, Floats, Floats]:
+def _hiding_members(
+    cells: _FairBitCells, others: int, fair: float, third: float
+) -> tuple[Floats, Ints, Floats, Floats]:
     """Returns the distributions of n and j among the ``others``, each with a row for each cell.
 
     They are the probability of the cell; a value of k below all likely j; and from this k on, P(j <= k) and the mean of
@@ -157,7 +159,7 @@ def _hiding_members(cells: _Cells, others: int, fair: float, third: float) -> tu
 
 
 @array_cache(megabytes=8)
-def _draw_probabilities(cells: _Cells, selections: int | None, selectable: int) -> Floats:
+def _draw_probabilities(cells: _FairBitCells, selections: int | None, selectable: int) -> Floats:
     """Returns the table of the probability that N is rounded up to the number of draws of each column."""
     unlimited = _unlimited_columns(cells.low)
     table = np.zeros((unlimited.size, unlimited.max() + 1))
@@ -204,7 +206,7 @@ class _Terms:
     last: Ints
 
 
-def _group_into_cells(pools: tuple[int, int], fair: float) -> _Cells:
+def _group_into_cells(pools: tuple[int, int], fair: float) -> _FairBitCells:
     """Groups the values of n that are likely in any of the pools."""
     bottom = likely_range(pools[0] - 1, fair, TAIL)[0]
     top = likely_range(pools[1] - 1, fair, TAIL)[1]
@@ -213,7 +215,7 @@ def _group_into_cells(pools: tuple[int, int], fair: float) -> _Cells:
     low = points[first - 1 : end]
     from_here = np.cumsum(pmf(pools[1] - 1, fair, int(low[0]), top)[::-1])[::-1][low - low[0]]
     low = low[: np.count_nonzero(from_here > _LAST_CELL_PROBABILITY) + 1]
-    return _Cells(tuple(low.tolist()), top)
+    return _FairBitCells(tuple(low.tolist()), top)
 
 
 def _binomials(trials: Ints, fractions: Floats) -> tuple[Ints, Floats]:

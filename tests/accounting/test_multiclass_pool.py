@@ -136,7 +136,7 @@ def test_a_roster_has_the_bound_of_its_worst_pool_without_the_colluders(minimum,
 
 def test_a_range_of_n_rounds_each_quantity_in_the_direction_that_raises_delta(monkeypatch):
     """The range 0..3 takes U and V from n = 0, where any draw shows the victim's flipped label, and w and N from 3."""
-    monkeypatch.setattr(multiclass_pool, "_group_into_cells", lambda *_: multiclass_pool._Cells((0,), 3))
+    monkeypatch.setattr(multiclass_pool, "_group_into_cells", lambda *_: multiclass_pool._FairBitCells((0,), 3))
     flip = 0.4
     q = flip / 2
     factor = math.exp(0.4)

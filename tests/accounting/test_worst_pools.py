@@ -14,7 +14,6 @@ from p2p_labeldp.accounting.distributions.worst_pools import PoolBlock, PoolProf
 from p2p_labeldp.accounting.ledger import label_rounds, sum_of_releases
 from p2p_labeldp.accounting.ranges import ROUGH
 from p2p_labeldp.accounting.roster_colluders import Remainder
-from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.two_class_rosters import EXACT
 
 EPSILONS = np.array([0.0, 0.1, 0.5, 1.0, 1.4, 2.5])
@@ -45,7 +44,7 @@ def drawn_rosters(count):
         yield roster, float(rng.choice([0.0, 1e-6, 0.01, 0.08, 0.2, 0.35, 0.49]))
 
 
-@pytest.mark.medium
+@pytest.mark.slow
 def test_each_delta_is_at_least_the_direct_sum_and_within_the_tolerance():
     for roster, flip in drawn_rosters(depth.choose(usual=20, full=100)):
         direct = direct_profile(roster, flip)
@@ -76,7 +75,7 @@ def test_a_block_covers_each_of_its_pools_and_both_majorities(block):
         assert max(by_count[counts].max(), by_count[::-1][counts].max()) <= bound
 
 
-@pytest.mark.medium
+@pytest.mark.slow
 def test_a_delta_far_below_the_rounding_of_a_sum_to_one_keeps_its_digits():
     roster = Remainder(0.0, 200, 150, 0)
     direct = direct_deltas(roster, 150, 0.02, 1.55)
