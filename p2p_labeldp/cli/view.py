@@ -31,5 +31,6 @@ def command(
 ) -> None:
     who = adversary_view.parse_adversary(party)
     events, features = adversary_view.read_run(run)
+    encode = json.JSONEncoder(allow_nan=False).encode
     for line in adversary_view.view(events, who, features=features):
-        sys.stdout.write(json.dumps(line, allow_nan=False) + "\n")
+        sys.stdout.write(encode(line) + "\n")

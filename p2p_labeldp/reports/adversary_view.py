@@ -103,9 +103,7 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
             rows = list(csv.reader(file))[1:]
         accepted = sorted((one for one in recorded if isinstance(one, events.Accepted)), key=lambda one: one.peer)
         same = [(str(event.cluster), str(event.label)) for event in accepted] == [(row[-2], row[-1]) for row in rows]
-        features = {
-            event.peer: tuple(float(value) for value in row[:-2]) for event, row in zip(accepted, rows, strict=same)
-        }
+        features = {event.peer: tuple(map(float, row[:-2])) for event, row in zip(accepted, rows, strict=same)}
     except OSError as exc:
         saved_sweeps.refuse(path, field="RUN")
         raise ConfigurationError(
