@@ -14,6 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp.results.held_out_counts import HeldOutCounts
 
 NORMAL = 1.96  # standard errors of a 95 % confidence interval
+_EXACT_NORMAL = 1.959963984540054
 _LAPLACE = 2.12  # the same for Laplace noise, whose tails are longer
 _GROUPS = 10  # most groups of the calibration plot
 _GROUP_ROWS = 25  # fewest rows in a group
@@ -110,11 +111,12 @@ def share_interval(hits: int, rows: int, noise: float = 0.0) -> tuple[float, flo
     It has all shares p from which the hits are at most one margin away, where sampling has the variance
     rows p (1 - p). ``noise`` is the variance of the noise in ``hits``.
     """
-    from scipy.stats import binomtest
-
-    if not noise:
-        low, high = binomtest(hits, rows).proportion_ci(method="wilson")
-        return float(low), float(high)
+    if not noise:  # SciPy's `binomtest` has this formula, but importing it takes longer than writing a report
+        z, share = _EXACT_NORMAL, hits / rows
+        denominator = 2 * (rows + z**2)
+        centre = (2 * rows * share + z**2) / denominator
+        margin = z / denominator * math.sqrt(4 * rows * share * (1 - share) + z**2)
+        return float(centre - margin) if hits else 0.0, float(centre + margin) if hits < rows else 1.0
     sampling = squared_margin(rows, 0)
     low, high = np.sort(np.roots([rows**2 + sampling, -2 * hits * rows - sampling, hits**2 - squared_margin(0, noise)]))
     return max(float(low), 0.0), min(float(high), 1.0)

@@ -7,11 +7,12 @@ import random
 import numpy as np
 import pytest
 from scipy.special import expit
+from scipy.stats import binomtest
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.results import held_out_counts
-from p2p_labeldp.results.risk_figures import auc, figures_of
+from p2p_labeldp.results.risk_figures import auc, figures_of, share_interval
 from p2p_labeldp.results.verdict import Usefulness, verdict_of
 
 
@@ -158,3 +159,10 @@ def test_a_poor_verdict_says_if_the_noise_could_hide_a_good_model(rows, epsilon,
     verdict = judged(places // 2 % 2, places % 2, None, epsilon=epsilon, rng=random.Random(1))
     assert verdict.usefulness is Usefulness.NONE
     assert ("could also hide a good model" in verdict.sentence) == is_vague
+
+
+@pytest.mark.parametrize("rows", [1, 7, 114, 10_000])
+def test_the_interval_of_a_share_without_noise_is_that_of_scipy(rows):
+    for hits in {0, 1, rows // 3, rows - 1, rows}:
+        expected = binomtest(hits, rows).proportion_ci(method="wilson")
+        assert share_interval(hits, rows) == pytest.approx(tuple(expected), rel=1e-12, abs=0)
