@@ -27,6 +27,9 @@ LOSS_IF_PEERS_LEAVE = 0.25
 AUDIT_CONFIDENCE = 0.99
 """Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
 
+RARE_SHARE = 0.2
+"""Estimated share of a class below which a threshold of 1/2 would miss most of its rows."""
+
 MAX_FAN_OUT = 16
 """Most gossip partners in a period. With this limit, a learner cannot make peers flood each other."""
 

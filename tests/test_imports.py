@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from p2p_labeldp.cli import main
+
 pytestmark = pytest.mark.slow
 OPTIONAL = ("optional", "api.optional", "cli.optional", "protocol.summing")
 
@@ -25,6 +27,75 @@ def test_plan_loads_only_the_accountant_and_the_layers_below_it():
     assert folders <= {"accounting", "api", "config", "mechanisms", "migrations", "user_io"}
     assert {name for name in loaded if name.startswith(".api.")} == {".api.arguments", ".api.planning"}
     assert not loaded & {"aiohttp", "cryptography", "networkx", "pandas", "sklearn"}
+
+
+def loaded_by_command(*words):
+    return loaded_by(f"from p2p_labeldp.cli import main; assert not main({list(map(str, words))})")
+
+
+# Each of these takes a tenth of a second or more to import, alone or with what it loads.
+SLOW = {"scipy.special", "scipy.sparse", "scipy.stats", "sklearn", "pandas", "matplotlib", "networkx"}
+SLOW |= {".experiment", ".measuring", ".auditing", ".protocol.learner.collector"}
+SLOW |= {".data.user_tables.columns.feature_columns", ".learning.calibration"}
+OF_A_PEER = {"aiohttp", "sqlite3", ".protocol.peer.peer"}
+
+
+@pytest.mark.parametrize("command", ["plan --epsilon 1", "account --flip 0.1"])
+@pytest.mark.parametrize("classes", [2, 4])
+def test_the_commands_of_the_accountant_load_nothing_that_plays_a_round(command, classes):
+    loaded = loaded_by_command(*command.split(), "--cluster-size", 20, "--adversary", "malicious", "--classes", classes)
+    assert ".accounting.planning" in loaded
+    assert not loaded & {*SLOW, *OF_A_PEER, "cryptography", "jinja2", ".network", ".results.statement"}
+
+
+@pytest.fixture(scope="module")
+def saved_run(tmp_path_factory):
+    """A seeded run with a model of risks, whose page has the most figures."""
+    directory = tmp_path_factory.mktemp("imports") / "run"
+    options = ["--engine", "population", "--seed", "0", "--set", "learner.method=risk", "--out", str(directory)]
+    assert not main(["run", "breast-cancer", *options])
+    return directory
+
+
+def test_verify_loads_nothing_that_plays_a_round_or_reads_a_table(saved_run):
+    loaded = loaded_by_command("verify", saved_run)
+    assert ".results.statement.directory_checks" in loaded
+    assert not loaded & {*SLOW, *OF_A_PEER, "jinja2", ".learning", ".data.user_tables.rows"}
+
+
+def test_report_loads_nothing_that_plays_a_round_or_trains_a_model(saved_run, tmp_path):
+    loaded = loaded_by_command("report", saved_run, "--out", tmp_path / "report.html")
+    assert ".reports.html.page" in loaded
+    assert not loaded & {*SLOW, *OF_A_PEER}
+
+
+def test_a_peer_connects_without_the_configuration_or_the_learner(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("own.json").write_text('{"features": {"age": 63}, "label": "no"}')
+    assert not main(["keygen", "learner.key"])
+    learner_id = capsys.readouterr().out.strip()
+    assert not main(["keygen", "own.key"])
+    program = f"""
+import signal, socket, threading
+from p2p_labeldp.cli import main
+
+learner = socket.create_server(("127.0.0.1", 0))
+learner.settimeout(60)
+connections = []
+
+def stop_the_peer_once_it_connects():
+    try:
+        connections.append(learner.accept())
+    finally:
+        signal.raise_signal(signal.SIGINT)
+
+threading.Thread(target=stop_the_peer_once_it_connects, daemon=True).start()
+address = f"{learner_id}@127.0.0.1:{{learner.getsockname()[1]}}"
+main(["peer", "own.json", "--key", "own.key", "--classes", "no,yes", "--learner", address])
+assert connections
+"""
+    loaded = loaded_by(program)
+    assert not loaded & {*SLOW, "scipy", "jinja2", ".config", ".results.result", ".protocol.learner"}
 
 
 # The other two programs end in the function of the first.

@@ -30,7 +30,7 @@ from p2p_labeldp.measuring.computing.cluster_audit import RELEASES, ClusterAudit
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
 from p2p_labeldp.own_code import own_mechanism
-from p2p_labeldp.reports.terminal import answers, layout
+from p2p_labeldp.reports.terminal import audit_answer, layout
 from p2p_labeldp.results import mechanism_guarantees
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.remedies import Wording
@@ -108,7 +108,7 @@ class AuditResult(Tabular):
 
     def __repr__(self) -> str:
         record = asdict(self) | {"contract": self.contract or {}}
-        return layout.as_text(answers.audited(record, failed=self.failed, threshold=self.threshold), width=80)
+        return layout.as_text(audit_answer.audited(record, failed=self.failed, threshold=self.threshold), width=80)
 
 
 def _with_warnings[**P](function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:

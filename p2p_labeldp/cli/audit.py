@@ -121,7 +121,7 @@ def command(
     from p2p_labeldp.api.audits import audit
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.measuring.computing import peer_plan
-    from p2p_labeldp.reports.terminal import answers, layout
+    from p2p_labeldp.reports.terminal import audit_answer, layout
 
     trial_options: dict[str, Any] = {} if trials is None else {"trials": trials}
     with (
@@ -155,7 +155,9 @@ def command(
         if not record[name]:
             del record[name]
     about = f"For one label in a cluster of {cluster_size:,}, against a learner that sees the reports:"
-    sections = answers.audited(record, failed=outcome.failed, threshold=outcome.threshold, about=about, verbose=verbose)
+    sections = audit_answer.audited(
+        record, failed=outcome.failed, threshold=outcome.threshold, about=about, verbose=verbose
+    )
     if outcome.adversary == "curious" and rule is None:
         reason = peer_plan.why_curious(engine, cluster_size, outcome.pool)
         sections.append(layout.TextSection("Rule", [f"The peers ran the curious rule, {reason}."]))

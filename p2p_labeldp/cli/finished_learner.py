@@ -28,7 +28,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.learner.round_over import RoundOver
-from p2p_labeldp.results import saved_model
+from p2p_labeldp.results import run_files, saved_model
 from p2p_labeldp.results.statement import evidence_checks
 from p2p_labeldp.results.turnout import UNKNOWN, Turnout
 from p2p_labeldp.runtime import waiting
@@ -133,7 +133,7 @@ def round_in(out: str, keys: Keys, kind: FinishedKind) -> SignedRound | None:
 
 def _label_in(out: str) -> str | None:
     """Returns the name of the label of the result in ``out``, or None. A round without reports saves no columns."""
-    for file, key in ((saved_model.COLUMNS, "label"), ("result.json", "question")):
+    for file, key in ((run_files.COLUMNS, "label"), ("result.json", "question")):
         with suppress(OSError, ValueError):
             if label := msgspec.json.decode(Path(out, file).read_bytes(), type=dict[str, object]).get(key):
                 return str(label)

@@ -131,14 +131,15 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
 
 def _read_measurements(directory: Path, config_hash: str) -> Sequence[Band]:
     """Returns the epsilons that ``measure`` saved in a run's directory for the run's configuration."""
-    from p2p_labeldp.measuring.computing import saved_rows
-    from p2p_labeldp.measuring.output import figures
-    from p2p_labeldp.measuring.row import from_line
+    from p2p_labeldp.config.saved_sweeps import MEASUREMENT
 
     try:
-        content = (directory / saved_rows.NAME).read_bytes()
+        content = (directory / MEASUREMENT.saved).read_bytes()
     except FileNotFoundError:
         return []
+    from p2p_labeldp.measuring.output import figures  # only now, because `measuring` loads all that plays rounds
+    from p2p_labeldp.measuring.row import from_line
+
     whole = content[: content.rfind(b"\n") + 1]  # without a line that is still being written
     rows = map(from_line, whole.splitlines())
     return [figures.band(row) for row in rows if row.config_hash == config_hash and not row.mechanism]

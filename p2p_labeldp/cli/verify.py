@@ -12,6 +12,7 @@ from p2p_labeldp.cli.output.answers import Verbose, refuse_given
 from p2p_labeldp.network.options import peer_id
 
 if TYPE_CHECKING:
+    from p2p_labeldp.network.store import KeptReceipt
     from p2p_labeldp.optional.updates.statement import UpdateStatement
     from p2p_labeldp.results.statement.content import Statement
 
@@ -55,7 +56,6 @@ def command(
     verbose: Verbose = False,
 ) -> int:
     from p2p_labeldp.cli.output.progress import long_step
-    from p2p_labeldp.network import store
     from p2p_labeldp.reports.terminal import checks_table, layout
     from p2p_labeldp.results import pipelines, statement
 
@@ -68,7 +68,7 @@ def command(
         with long_step("checking the run"):
             verdict = verify(directory, learner=learner)
     else:
-        peer_receipt = None if receipt is None else store.read_receipt(Path(receipt))
+        peer_receipt = None if receipt is None else _read_receipt(receipt)
         with long_step("checking the run"):
             verdict = statement.verify(directory, learner=learner, receipt=peer_receipt)
     if as_json:
@@ -83,3 +83,9 @@ def command(
         )
         layout.show(checks_table.sections(verdict.checks, caveat=caveat, verbose=verbose))
     return 0 if verdict.holds else 1
+
+
+def _read_receipt(state_file: str) -> KeptReceipt:
+    from p2p_labeldp.network import store  # loads SQLite and a peer's ledgers
+
+    return store.read_receipt(Path(state_file))

@@ -24,12 +24,8 @@ from p2p_labeldp.events import Name, Outcome, Reason
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol import letters
 from p2p_labeldp.results import turnout
-from p2p_labeldp.results.result import ConditionsResult
+from p2p_labeldp.results.result import MAIL, PATIENCE, TOLERATED_LOSS, ConditionsResult
 from p2p_labeldp.runtime import waiting
-
-MAIL = "exchange.mail"
-PATIENCE = "exchange.patience"
-TOLERATED_LOSS = "mechanism.tolerated_loss"
 
 _OUTAGES_IN_MAIL = 6  # their lengths are exponential, so only one in 400 lasts longer
 _LEAST_MAIL = 120  # what peers that stay online need

@@ -22,7 +22,7 @@ from p2p_labeldp.experiment import fitted_clusters
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED, own_table, split_of
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
-from p2p_labeldp.results import saved_model
+from p2p_labeldp.results import run_files, saved_model
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.user_io.remedies import with_options
 
@@ -83,7 +83,7 @@ def _added_encoding(resolved: Resolved) -> dict[str, str]:
 
 
 def _saved_reading(saved: SavedSettings) -> TableReading | None:
-    has_columns = saved.file.with_name(saved_model.MODEL).exists()  # a run without reports has none
+    has_columns = saved.file.with_name(run_files.MODEL).exists()  # a run without reports has none
     return saved_model.load(saved.file.parent).reading if has_columns else None
 
 

@@ -10,6 +10,7 @@ import numpy as np
 from scipy.special import expit
 
 from p2p_labeldp.data.labels import is_absence
+from p2p_labeldp.defaults import RARE_SHARE
 from p2p_labeldp.learning.label_sums import Integers, LabelSums
 from p2p_labeldp.learning.terms import Floats
 
@@ -18,7 +19,6 @@ _SLOPE_PRIOR = 4.0
 _WIDE_PRIOR = 100.0
 """Variances of the slope of a standardised score. Counts of clusters that are nearly pure fit any large slope, so they
 need the narrow prior. Sums of features determine the slope, and a narrow prior would make clear cases look doubtful."""
-RARE_SHARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
 _SPECIFICITY = 0.9  # share of the other class that is expected to stay below the threshold of a rare class
 
 

@@ -1,12 +1,18 @@
 """The learner's data after a round: rosters, reports, signatures."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import msgspec
 
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.events import Adversary, Counted, Name
-from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.rosters.roster_replies import RosterReplies
 from p2p_labeldp.protocol.report import AcceptedReport
+
+if TYPE_CHECKING:
+    from p2p_labeldp.protocol.learner.collector import Collector
 
 
 class CollectedRoster(msgspec.Struct, frozen=True, array_like=True):

@@ -10,8 +10,7 @@ from collections.abc import Mapping
 
 from p2p_labeldp.config.tolerated_loss import MAJORITY_IN_REAL_ROUNDS, MOST_IF_MALICIOUS
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
-from p2p_labeldp.experiment.loss_remedy import MAIL, PATIENCE, TOLERATED_LOSS
-from p2p_labeldp.results.result import ConditionsResult, Result
+from p2p_labeldp.results.result import MAIL, PATIENCE, TOLERATED_LOSS, ConditionsResult, Result
 from p2p_labeldp.user_io.remedies import Wording, joined
 from p2p_labeldp.user_io.wording import given_time
 

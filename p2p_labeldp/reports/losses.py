@@ -8,15 +8,13 @@ from collections.abc import Sequence
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
 from p2p_labeldp.events import SHORT_ID, Outcome, Reason
-from p2p_labeldp.experiment.loss_remedy import TOLERATED_LOSS
 from p2p_labeldp.reports import loss_advice
 from p2p_labeldp.results.missing_reports import Missing
-from p2p_labeldp.results.result import ConditionsResult, Result
+from p2p_labeldp.results.result import TOLERATED_LOSS, ConditionsResult, Result
 from p2p_labeldp.results.turnout import Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
 from p2p_labeldp.user_io.remedies import Reader, Wording, joined, with_options
-from p2p_labeldp.user_io.wording import given_time
+from p2p_labeldp.user_io.wording import given_time, listed_ids
 
-_MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
 _UP_TO_A_HALF = f" up to {MOST_IF_MALICIOUS}"  # members that only miss each other could still vote for a smaller pool
 _WAIT_LONGER = Wording("raise exchange.patience", plain="let the round wait longer")
@@ -137,16 +135,10 @@ def outcomes(result: Result) -> dict[str, int]:
     return {name: count for name, count in counts.items() if count}
 
 
-def listed(ids: Sequence[int]) -> str:
-    """Lists the ids of clusters, but only the first of many."""
-    more = f" and {len(ids) - _MOST_LISTED:,} more" if len(ids) > _MOST_LISTED else ""
-    return ", ".join(map(str, ids[:_MOST_LISTED])) + more
-
-
 def as_ids(ids: Sequence[int]) -> str:
     """Lists ids so that a reader cannot take one for a count."""
     noun = "ids" if len(ids) > 1 else "id"
-    return f"{noun} {listed(ids)}"
+    return f"{noun} {listed_ids(ids)}"
 
 
 def _bad_network(result: Result) -> ConditionsResult | None:

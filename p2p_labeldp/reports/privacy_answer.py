@@ -14,13 +14,14 @@ from dataclasses import dataclass
 
 from p2p_labeldp.data.user_tables.findings import KEPT_AS_ASKED, about_several_rows
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import chances, explanations, losses
+from p2p_labeldp.reports import chances, explanations
 from p2p_labeldp.results import epsilon_scale, masked_rounds, peer_guarantee
 from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, at_one_delta
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result, ViewResult, with_codes
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.remedies import Wording
+from p2p_labeldp.user_io.wording import listed_ids
 
 METHODS = {
     "exact": "exact",
@@ -168,7 +169,7 @@ def _older_rule(result: Result, guarantee: PeerGuarantee | None) -> list[str]:
         return []
     others = len(result.clusters) - len(weakest)
     noun = "cluster" if len(weakest) == 1 else "clusters"
-    which = f"{noun} {losses.listed(weakest)}"
+    which = f"{noun} {listed_ids(weakest)}"
     return [
         f"This is the weakest rule of the round. It is that of {which}, where older peers took part."
         f" The other {'cluster has' if others == 1 else f'{others:,} clusters have'} the agreed pool."

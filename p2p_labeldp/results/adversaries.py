@@ -8,17 +8,21 @@ words for each rule. Signed guarantees contain them as ``RuleClaims.signed``, an
 changes those after a release must add the earlier words to ``migrations.statements``.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 import msgspec
 
 from p2p_labeldp.accounting import one_delta
-from p2p_labeldp.config import Config
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.results.result import ClusterResult, ViewResult
+
+if TYPE_CHECKING:  # a peer needs the words of the rules, but no configuration and no result
+    from p2p_labeldp.config import Config
+    from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 LEARNER = "learner"
 SITE = "learner+site"

@@ -10,6 +10,8 @@ a model that is trained on the true labels.
 
 from enum import StrEnum
 
+from p2p_labeldp.defaults import RARE_SHARE
+
 
 class Score(StrEnum):
     """A measure of a model on held-out rows. Its value is the name of its column or JSON key."""
@@ -59,7 +61,5 @@ def flags_rare_cases(leading: Score, *, constant_accuracy: float | None, method:
         constant_accuracy: Accuracy of the best constant, which is the share of the larger class; None if unknown.
         method: As for ``leading_score``. Where the AUC leads, the default is ``risk``, which alone lowers a threshold.
     """
-    from p2p_labeldp.learning.calibration import RARE_SHARE  # not at the top, because that module imports SciPy
-
     has_rare_class = constant_accuracy is not None and constant_accuracy > 1 - RARE_SHARE
     return leading is Score.AUC and method in (None, "risk") and has_rare_class

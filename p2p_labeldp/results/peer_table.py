@@ -13,9 +13,9 @@ from msgspec import UNSET
 from p2p_labeldp import events
 from p2p_labeldp.events import Event, Name
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.run_files import PEERS
 from p2p_labeldp.results.spreadsheet_text import as_csv
 
-NAME = "peers.csv"
 _TIMES: dict[str, type[Event]] = {
     "joined_at": events.Joined,
     "roster_at": events.Committed,
@@ -34,7 +34,7 @@ def files(result: Result, happened: Iterable[Event]) -> dict[str, str]:
     by_peer: dict[Name, list[Event]] = defaultdict(list)
     for event in happened:
         by_peer[event.peer].append(event)
-    return {NAME: as_csv([_row(peer, by_peer[peer]) for peer in range(result.peers)])}
+    return {PEERS: as_csv([_row(peer, by_peer[peer]) for peer in range(result.peers)])}
 
 
 def _row(peer: int, own: Sequence[Event]) -> dict[str, object]:

@@ -157,6 +157,12 @@ class ReportedLabel(msgspec.Struct, frozen=True, kw_only=True):
     label: int
 
 
+# Keys of ``ConditionsResult.remedy``
+MAIL = "exchange.mail"
+PATIENCE = "exchange.patience"
+TOLERATED_LOSS = "mechanism.tolerated_loss"
+
+
 class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
     """The settings of ``[conditions]``, and their effects. No number depends on a label."""
 

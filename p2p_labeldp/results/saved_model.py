@@ -34,9 +34,8 @@ from p2p_labeldp.learning.calibration import Calibration, score_of_shares
 from p2p_labeldp.learning.class_calibration import ClassCalibration, scores_of_shares
 from p2p_labeldp.learning.terms import Terms
 from p2p_labeldp.results.result import NoisyReports, from_json
+from p2p_labeldp.results.run_files import COLUMNS, MAX_MODEL_BYTES, MODEL
 
-COLUMNS = "columns.json"
-MODEL = "model.npz"
 VERSION = 2
 """Format version of both files.
 
@@ -46,8 +45,6 @@ UPDATES_VERSION = 3
 """Format version of a model from private updates. Its reader must clip the rows."""
 CLASS_CALIBRATION_VERSION = 4
 """Format version of a model with ``class_slope``. Its reader must apply that slope."""
-MAX_BYTES = 4 << 30
-"""Maximum size of the unpacked arrays. A random forest of half a million rows needs a tenth of it."""
 _BLOCK = 10_000  # rows that are scored at once
 
 Array = npt.NDArray[Any]
@@ -191,8 +188,8 @@ def load(directory: str | Path) -> SavedModel:
     try:
         reading = msgspec.json.decode((folder / COLUMNS).read_bytes(), type=TableReading)
         with zipfile.ZipFile(folder / MODEL) as packed:
-            if sum(entry.file_size for entry in packed.infolist()) > MAX_BYTES:
-                raise ValueError(f"{MODEL} is larger than {MAX_BYTES >> 30} GiB")
+            if sum(entry.file_size for entry in packed.infolist()) > MAX_MODEL_BYTES:
+                raise ValueError(f"{MODEL} is larger than {MAX_MODEL_BYTES >> 30} GiB")
         with np.load(folder / MODEL, allow_pickle=False) as archive:
             arrays = {name: archive[name] for name in archive.files}
         later = max(int(arrays["version"]), reading.version) > _latest_version(arrays)

@@ -4,6 +4,7 @@ import math
 import re
 import time
 import unicodedata
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from decimal import ROUND_CEILING, Context
 from typing import NamedTuple
@@ -53,6 +54,12 @@ def counted(number: int, thing: str, *, separators: bool = False) -> str:
     digits = f"{number:,}" if separators else f"{number}"
     noun = thing if number == 1 else f"{thing}s"
     return f"{digits} {noun}"
+
+
+def listed_ids(ids: Sequence[int], most: int = 15) -> str:
+    """Lists the ids of clusters, but only the first of many."""
+    more = f" and {len(ids) - most:,} more" if len(ids) > most else ""
+    return ", ".join(map(str, ids[:most])) + more
 
 
 def rounded_up(bound: float) -> str:

@@ -18,7 +18,7 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.experiment import run_round, training
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.learning import cluster_means, erm
-from p2p_labeldp.results import saved_model
+from p2p_labeldp.results import run_files, saved_model
 
 pytestmark = pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")
 
@@ -75,7 +75,7 @@ def test_a_saved_model_of_means_scores_like_the_fitted_one(model):
     prepared, noisy = played((X, Y), count=5, learner={"model": model, "method": "means"})
     fitted = training.fit(prepared, noisy)
     reading = public_round.reading_of(prepared)
-    arrays = saved_model.files(fitted, noisy, reading)[saved_model.MODEL]
+    arrays = saved_model.files(fitted, noisy, reading)[run_files.MODEL]
     saved = saved_model.SavedModel(reading=reading, arrays=dict(np.load(io.BytesIO(arrays))))
     assert (saved.predicted(saved.scores(X)) == fitted.predict(X)).all()
 

@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 import numpy as np
 import numpy.typing as npt
-from scipy import special
+import scipy  # loads its slow parts at their first use
 
 from p2p_labeldp.accounting.bisection import doubled, interval, smallest
 from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
@@ -30,8 +30,8 @@ def delta(mu: float | Reals, epsilon: float) -> Reals:
     eps = check_epsilon(epsilon)
     s = means / 2 - eps / means
     t = means / 2 + eps / means
-    ratio = special.erfcx(t / math.sqrt(2)) / special.erfcx(-s / math.sqrt(2))
-    return np.asarray(special.ndtr(s) * np.maximum(0.0, 1.0 - ratio))  # ratio reaches 1 only by rounding
+    ratio = scipy.special.erfcx(t / math.sqrt(2)) / scipy.special.erfcx(-s / math.sqrt(2))
+    return np.asarray(scipy.special.ndtr(s) * np.maximum(0.0, 1.0 - ratio))  # ratio reaches 1 only by rounding
 
 
 def epsilon(mu: float, delta_: float) -> float:

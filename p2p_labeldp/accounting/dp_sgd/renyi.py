@@ -20,7 +20,7 @@ from functools import lru_cache
 
 import numpy as np
 import numpy.typing as npt
-from scipy import special
+import scipy  # loads its slow parts at their first use
 
 MAX_ORDER = 10**6
 FRACTIONS_UP_TO = 16
@@ -47,10 +47,12 @@ def log_moment(order: int, noise_multiplier: float, sampling_probability: float)
     if sampling_probability == 1.0:
         return order * (order - 1) / (2.0 * noise_multiplier**2)
     k: npt.NDArray[np.float64] = np.arange(order + 1, dtype=np.float64)
-    terms = special.gammaln(order + 1.0) - special.gammaln(k + 1.0) - special.gammaln(order - k + 1.0)
+    terms = scipy.special.gammaln(order + 1.0) - scipy.special.gammaln(k + 1.0) - scipy.special.gammaln(order - k + 1.0)
     terms += k * math.log(sampling_probability) + (order - k) * math.log1p(-sampling_probability)
     terms += (k * k - k) / (2.0 * noise_multiplier**2)
-    return _clamp_log_moment(float(special.logsumexp(terms))) * (1.0 + _RELATIVE_ERROR) + _ROUNDING_ERROR * (order - 1)
+    return _clamp_log_moment(float(scipy.special.logsumexp(terms))) * (1.0 + _RELATIVE_ERROR) + _ROUNDING_ERROR * (
+        order - 1
+    )
 
 
 def _integrate_log_moment(order: float, noise_multiplier: float, sampling_probability: float) -> float:
@@ -63,7 +65,7 @@ def _integrate_log_moment(order: float, noise_multiplier: float, sampling_probab
     x = np.arange(-12.0 * z, order + 12.0 * z, step)
     ratio = np.logaddexp(math.log1p(-q), math.log(q) + (2.0 * x - 1.0) / (2.0 * z * z))
     terms = order * ratio - 0.5 * (x / z) ** 2
-    moment = float(special.logsumexp(terms)) + math.log(step / (z * math.sqrt(2.0 * math.pi)))
+    moment = float(scipy.special.logsumexp(terms)) + math.log(step / (z * math.sqrt(2.0 * math.pi)))
     return _clamp_log_moment(moment) * (1.0 + _RELATIVE_ERROR) + _QUADRATURE_ERROR
 
 

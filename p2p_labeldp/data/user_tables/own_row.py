@@ -36,7 +36,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     NumberColumn,
     is_missing,
 )
-from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
+from p2p_labeldp.data.user_tables.columns.identifier_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign

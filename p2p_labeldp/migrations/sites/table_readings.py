@@ -20,8 +20,8 @@ from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import check_column
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.columns.identifier_columns import ROW_NAMES
 from p2p_labeldp.data.user_tables.files.other_lines import total_word
-from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError

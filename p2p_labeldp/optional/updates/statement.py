@@ -28,7 +28,7 @@ from p2p_labeldp.optional.updates.shared_result import (
     LocalLimit,
     SharedResult,
 )
-from p2p_labeldp.results import json_text, saved_model
+from p2p_labeldp.results import json_text, run_files
 from p2p_labeldp.results.statement import Check, CheckStatus, Engine, content, untrusted_files
 from p2p_labeldp.results.statement.check_result import failed, passed, unchecked
 from p2p_labeldp.results.statement.creation import UNSIGNED
@@ -36,7 +36,7 @@ from p2p_labeldp.results.statement.verification import Verification, signature_c
 
 EVIDENCE = "evidence.json"
 RESULT = "result.json"
-COVERED = ("config.json", saved_model.COLUMNS, saved_model.MODEL, RESULT)
+COVERED = ("config.json", run_files.COLUMNS, run_files.MODEL, RESULT)
 _PARAMETERS = ("population", "sampling_rate", "rounds", "projection", "sigma", "epsilon_direction", "epsilon_magnitude")
 _ROUNDING = 1e-6  # relative difference between the accountants of two computers
 _MISSING_ROW = "a run in which a peer takes part, with one in which it sends no report"
@@ -200,7 +200,7 @@ def _make_check(name: str, text: str, *, holds: bool) -> Check:
 def _check_directory(statement: UpdateStatement, directory: Path) -> Iterator[Check]:
     for name in COVERED:
         try:
-            digest = untrusted_files.digest_of(directory / name, longest=saved_model.MAX_BYTES)
+            digest = untrusted_files.digest_of(directory / name, longest=run_files.MAX_MODEL_BYTES)
             if digest != statement.files.get(name):
                 yield failed(name, "differs from the file that was stated")
             elif name == RESULT and not _result_agrees(statement, directory):

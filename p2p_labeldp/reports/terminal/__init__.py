@@ -2,7 +2,7 @@
 
 - ``result_table``: a round of labels, with ``privacy_section``, which a planned deployment shares
 - ``followed_peer``: the steps of one peer, for ``run --verbose``
-- ``answers``: ``account``, ``plan`` and ``audit``
+- ``answers``: ``account`` and ``plan``; ``audit_answer``: ``audit``
 - ``checks_table``: ``verify``
 
 An answer has a short form that fits on one screen, and a verbose form with everything. The short form never leaves out

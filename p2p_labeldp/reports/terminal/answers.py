@@ -1,21 +1,19 @@
-"""The answers of the commands ``account``, ``plan`` and ``audit``. Each function takes the keys of their JSON.
+"""The answers of the commands ``account`` and ``plan``. Each function takes the keys of their JSON.
 
 Upper bounds are rounded up, measured lower bounds down.
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from decimal import ROUND_FLOOR, Decimal
 from typing import Any
 
 from p2p_labeldp.config.tolerated_loss import MOST_IF_MALICIOUS
-from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.reports.privacy_answer import METHODS
 from p2p_labeldp.reports.terminal import layout, privacy_section
-from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone
+from p2p_labeldp.reports.terminal.layout import Part, TextSection, TextTable
 from p2p_labeldp.results.adversaries import RuleClaims, name_of, rule_of
 from p2p_labeldp.results.rounding import digits_up, places_up
-from p2p_labeldp.user_io.wording import counted
 
 _ALL_TAKE_PART = (
     "The first row is proved for a cluster in which all members take part and the learner follows the protocol. For a"
@@ -140,48 +138,6 @@ def _pool(record: Mapping[str, Any]) -> str:
     elif record["tolerated_loss"] >= MOST_IF_MALICIOUS:
         needed += ", but more than half against the malicious learner of a real round"
     return f"With a tolerated loss of {record['tolerated_loss']:g}, {needed}. Otherwise the cluster sends no report."
-
-
-def audited(
-    record: Mapping[str, Any], *, failed: Sequence[str], threshold: float, about: str = "", verbose: bool = False
-) -> list[TextSection]:
-    """Returns the answer of ``audit``. ``failed`` names the failed checks, the smallest p-value first.
-
-    ``about`` says what was audited. A failure comes first.
-    """
-    figures = measurements.audit_lines(record)
-    finding = figures.pop("finding", None)
-    p_values = {name: p_value for name, p_value in record["conformance"].items() if verbose or name in failed}
-    clauses = {name: broken for name, broken in record.get("contract", {}).items() if verbose or broken}
-    checks: list[Part] = []
-    if p_values:
-        checks.append(f"A check fails if its p-value is below {threshold:.3g}.")
-        checks.append(TextTable([(name, f"{p_value:.3g}") for name, p_value in p_values.items()], ("check", "p-value")))
-    if clauses:
-        checks.append(layout.listing((name, broken or "holds") for name, broken in clauses.items()))
-    sections = [
-        TextSection("Epsilon", [*([about] if about else []), layout.listing(figures.items())]),
-        TextSection("Checks", checks),
-    ]
-    verdict = [*_audit_verdict(record, failed), *([layout.warning(f"{finding}.")] if finding else [])]
-    if record["verdict"] == "fail":
-        return [TextSection("Verdict", verdict), *sections]
-    return [*sections, TextSection("Verdict", verdict)]
-
-
-def _audit_verdict(record: Mapping[str, Any], failed: Sequence[str]) -> list[Part]:
-    if record["verdict"] == "fail":
-        main, *others = failed_checks.findings(failed)
-        return [Marked(Tone.BAD, "Failed:", f"{main}."), *([layout.Bullets(others)] if others else [])]
-    if record.get("caveat"):
-        return [Marked(Tone.WARNING, "Unclear:", f"no check failed, but {record['caveat']}.")]
-    count = len(record["conformance"]) + len(record.get("contract", ()))
-    if not count:
-        return [Marked(Tone.GOOD, "Passed:", "the attack did not refute the stated epsilon.")]
-    text = f"{counted(count, 'check')} found no fault in the reports."
-    if record.get("small_clusters"):
-        text += f" Rare cases were checked in {record['small_clusters']} further clusters of four."
-    return [Marked(Tone.GOOD, "Passed:", text)]
 
 
 def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) -> list[TextSection]:

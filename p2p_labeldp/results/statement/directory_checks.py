@@ -14,7 +14,7 @@ from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import masked_rounds, mechanism_guarantees, peer_table, saved_model, turnout
+from p2p_labeldp.results import masked_rounds, mechanism_guarantees, run_files, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result, infer_engine
@@ -24,7 +24,7 @@ from p2p_labeldp.results.statement.content import MAX_BYTES, Engine, Statement
 from p2p_labeldp.results.statement.event_summary import EventSummary
 from p2p_labeldp.user_io.wording import counted
 
-_MODEL_FILES = (saved_model.MODEL, saved_model.COLUMNS)
+_MODEL_FILES = (run_files.MODEL, run_files.COLUMNS)
 _CHECKED_FILES = {content.NAME, evidence_checks.NAME, "config.json", "result.json", "facts.jsonl", "noisy.csv"}
 _NAMED_FILES = 5  # other files that a line lists
 
@@ -90,7 +90,7 @@ def further_files(statement: Statement, directory: Path) -> Iterator[Check]:
     present = [name for name in _MODEL_FILES if name in names]
     if present or statement.model:
         yield _model(statement, directory, present)
-    without_claims = [ORIGINS] if statement.seed is None else [ORIGINS, peer_table.NAME]
+    without_claims = [ORIGINS] if statement.seed is None else [ORIGINS, run_files.PEERS]
     if others := sorted(names.difference(_CHECKED_FILES, _MODEL_FILES, without_claims)):
         more = f" and {len(others) - _NAMED_FILES} more" if len(others) > _NAMED_FILES else ""
         yield unchecked("other files", f"the statement does not cover {', '.join(others[:_NAMED_FILES])}{more}")
@@ -102,7 +102,7 @@ def _model(statement: Statement, directory: Path, present: list[str]) -> Check:
         return unchecked(name, "the statement has no digest of a model, so this one may be fitted to any labels")
     for file in present:
         try:
-            digest = untrusted_files.digest_of(directory / file, longest=saved_model.MAX_BYTES)
+            digest = untrusted_files.digest_of(directory / file, longest=run_files.MAX_MODEL_BYTES)
         except OSError as exc:
             return failed(name, f"{file} cannot be read: {exc.strerror}")
         if digest != statement.model.get(file):

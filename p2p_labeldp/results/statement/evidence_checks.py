@@ -5,9 +5,12 @@ digest of an encrypted report, which reveals nothing about its content. An *enve
 and the *statement* is the guarantee that the run saved in ``guarantee.json``.
 """
 
+from __future__ import annotations
+
 import hashlib
 from collections.abc import Iterator
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -15,7 +18,6 @@ from p2p_labeldp import events
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
 from p2p_labeldp.events import Name
-from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import report as reports
@@ -30,6 +32,9 @@ from p2p_labeldp.results.statement.check_result import Check, failed, passed, un
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 from p2p_labeldp.results.statement.event_summary import EventSummary
 from p2p_labeldp.user_io.wording import rounded_up
+
+if TYPE_CHECKING:
+    from p2p_labeldp.network.store import KeptReceipt
 
 NAME = "evidence.json"
 MAX_BYTES = 1 << 30

@@ -4,21 +4,25 @@ Nothing in the file is trusted. No file can show whether random choices were ran
 whether the learner deleted what it must delete.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
-from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.results.adversaries import weakest
 from p2p_labeldp.results.result import from_json
 from p2p_labeldp.results.statement import content, directory_checks, evidence_checks, recalculation, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, CheckStatus, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Stated, Statement
 from p2p_labeldp.results.statement.creation import UNSIGNED
+
+if TYPE_CHECKING:
+    from p2p_labeldp.network.store import KeptReceipt
 
 
 class _Signed(Protocol):

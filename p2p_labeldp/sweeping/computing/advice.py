@@ -16,9 +16,8 @@ from p2p_labeldp.config.changes import EXCLUSIVE, parsed
 from p2p_labeldp.config.grid import Grid, Point
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.experiment import loss_remedy
-from p2p_labeldp.experiment.loss_remedy import MAIL, TOLERATED_LOSS
 from p2p_labeldp.reports import loss_advice, result_warnings
-from p2p_labeldp.results.result import ConditionsResult, Result
+from p2p_labeldp.results.result import MAIL, TOLERATED_LOSS, ConditionsResult, Result
 from p2p_labeldp.sweeping.computing.setting_names import name_of, text_of
 from p2p_labeldp.sweeping.record import LOST_CLUSTERS, AdviceEntry
 from p2p_labeldp.user_io.remedies import Wording, with_options

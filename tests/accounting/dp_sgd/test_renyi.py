@@ -80,7 +80,7 @@ def test_noise_whose_square_is_out_of_range_counts_as_zero_or_as_the_maximum():
 def test_a_moment_that_is_nan_gives_no_guarantee(monkeypatch):
     usual = renyi.epsilon(noise_multiplier=1.25, sampling_probability=0.1, steps=3, delta=1e-9)
     assert usual < math.inf
-    monkeypatch.setattr(renyi.special, "logsumexp", lambda _terms: math.nan)
+    monkeypatch.setattr("scipy.special.logsumexp", lambda _terms: math.nan)
     renyi.log_moment.cache_clear()
     assert renyi.epsilon(noise_multiplier=1.25, sampling_probability=0.1, steps=3, delta=1e-9) == math.inf
     renyi.log_moment.cache_clear()

@@ -8,8 +8,6 @@ only the owner of the table can know the answer: numbers mixed with strings, num
 columns other than check boxes.
 """
 
-import re
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -24,12 +22,12 @@ from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING, Column, Decision
 from p2p_labeldp.data.user_tables.columns.digit_lists import CellMeaning
+from p2p_labeldp.data.user_tables.columns.identifier_columns import named_as_index
 from p2p_labeldp.data.user_tables.columns.kept_columns import kept_column
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
 from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people, may_identify_people
 from p2p_labeldp.data.user_tables.files.header_evidence import is_short
 from p2p_labeldp.data.user_tables.files.records import check_features
-from p2p_labeldp.data.user_tables.files.table_layout import ROW_NAMES
 from p2p_labeldp.data.user_tables.findings import (
     AS_ASKED,
     ColumnSummary,
@@ -45,8 +43,6 @@ from p2p_labeldp.user_io.remedies import Wording, joined, remedy
 
 _MOST_NAMED = 20  # columns that one question names
 _MOST_REASONS = 5  # columns for which an error says why they were left out
-_ANYWHERE = re.compile(rf"_*index_level_\d+_*|__null_dask_index__|Unnamed: 0(\D.*)?|{ROW_NAMES}|row\.?names")
-"""Names that only an index gets: in Parquet and Feather files, from Dask, from ``read_csv`` of pandas, and from R."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -301,20 +297,6 @@ def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dic
     first = findings.index(empty[0])
     question = Finding(text=text, column=None if names[1:] else names[0], answer=answer, open=True, kind="mostly empty")
     return [*findings[:first], question, *(item for item in findings[first:] if item.kind != "mostly empty")]
-
-
-def named_as_index(names: Sequence[str], *, unnamed: int = 0) -> list[str]:
-    """Returns those of a table's column names that belong to an index.
-
-    A text file or workbook has the index in its first ``unnamed`` columns, without a name. A program that reads such a
-    file invents names for them, and so does ``reset_index``. Such a name counts only if all columns before it count.
-    """
-    index_names: list[str] = []
-    for place, name in enumerate(names):
-        invented = name in ("", f"Unnamed: {place}", f"level_{place}", f"...{place + 1}")
-        if place < unnamed or _ANYWHERE.fullmatch(name) or (invented and len(index_names) == place):
-            index_names.append(name)
-    return index_names
 
 
 def index_columns(rows: Rows) -> set[str]:

@@ -6,6 +6,7 @@ A few consecutive numbers can be the steps of a scale, so they are left out only
 """
 
 import re
+from collections.abc import Sequence
 
 import numpy as np
 import numpy.typing as npt
@@ -29,6 +30,9 @@ PERSON_WORDS = (
 )
 _NUMBER_OF_ROW = re.compile(rf"({PERSON_WORDS}|serial|running|entry|sample|study|studie|lfd|laufende).*{_NUMBER}")
 _NAME_OF_PEOPLE = re.compile(rf"{PERSON_WORDS}|name|code|sample|candidate|pupil")
+ROW_NAMES = "row name"
+_INDEX_ANYWHERE = re.compile(rf"_*index_level_\d+_*|__null_dask_index__|Unnamed: 0(\D.*)?|{ROW_NAMES}|row\.?names")
+"""Names that only an index gets: in Parquet and Feather files, from Dask, from ``read_csv`` of pandas, and from R."""
 PLACE = re.compile(
     r"(^|_)(plz|zip)|post(al|leitzahl|_?code)|latitude|longitude|(breiten|l(ä|ae)ngen)grad|geo_?(hash|code|location)"
     r"|(^|_)(lat|lon|lng|latlon|latlng|gps|[ck]oord(s|inate[sn]?)?|easting|northing)\d*(_|$)|(^|_)long$"
@@ -76,6 +80,20 @@ def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int, has_
 def counts_rows(name: str) -> bool:
     """Returns whether a name, as ``words`` gives it, numbers the rows. "Semester number" is a question instead."""
     return bool(_ROW.match(name) or _PERSON.search(name) or _COUNTER.fullmatch(name) or _NUMBER_OF_ROW.fullmatch(name))
+
+
+def named_as_index(names: Sequence[str], *, unnamed: int = 0) -> list[str]:
+    """Returns those of a table's column names that belong to an index.
+
+    A text file or workbook has the index in its first ``unnamed`` columns, without a name. A program that reads such a
+    file invents names for them, and so does ``reset_index``. Such a name counts only if all columns before it count.
+    """
+    index_names: list[str] = []
+    for place, name in enumerate(names):
+        invented = name in ("", f"Unnamed: {place}", f"level_{place}", f"...{place + 1}")
+        if place < unnamed or _INDEX_ANYWHERE.fullmatch(name) or (invented and len(index_names) == place):
+            index_names.append(name)
+    return index_names
 
 
 def may_be_identifier(values: npt.NDArray[np.float64]) -> bool:

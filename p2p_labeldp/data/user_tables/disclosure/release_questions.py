@@ -23,8 +23,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.choices import GROUPS, REPEATED_PEOPLE
 from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.columns import missing_codes
-from p2p_labeldp.data.user_tables.columns.feature_columns import named_as_index
-from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
+from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier, named_as_index
 from p2p_labeldp.data.user_tables.disclosure import (
     disclosure_warnings,
     label_like_columns,

@@ -10,7 +10,12 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
-from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, is_numbered, may_be_identifier
+from p2p_labeldp.data.user_tables.columns.identifier_columns import (
+    ROW_NAMES,
+    is_identifier,
+    is_numbered,
+    may_be_identifier,
+)
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.files.header_evidence import HeaderEvidence, evidence_of
 from p2p_labeldp.data.user_tables.files.other_lines import real_rows
@@ -28,7 +33,6 @@ NO_HEADER = (
 SAMPLE = 200  # lines by which separator and header are found
 MOST_ABOVE = 20  # records above the header, at most
 _COMPARED_CELLS = 200_000  # the header of a very wide table is compared with fewer rows, to save time
-ROW_NAMES = "row name"
 _PROSE = re.compile(r"\w:? \w|^```")
 type Known = str | Sequence[str] | None
 """The name or names of columns that a header is known to have."""
