@@ -18,16 +18,16 @@ from p2p_labeldp.results.saved_run import SavedRun
 
 POINTS = 25
 ROSTER_SIZE = 100
-"""Largest cluster whose curve allows for missing answers (20 ms a point). Larger ones get the curve without them."""
+"""Largest cluster whose curve allows for missing answers. Larger ones get the curve without them."""
 ROSTER_LOSSES = 5
 """Largest number of missing answers that the curve of a saved run under the rule 0.2.0 allows for. With many more, the
 curve would take minutes."""
 CLASS_ROSTER_SIZE = 400
-"""The same as ``ROSTER_SIZE`` for more than two classes, whose bound is faster (50 ms a point)."""
+"""The same as ``ROSTER_SIZE`` for more than two classes."""
 MOST_SIZE = 5000
 """Largest cluster size in the curve by size, for two classes."""
 MOST_CLASS_SIZE = 1000
-"""The same for more than two classes (half a second a point)."""
+"""The same for more than two classes."""
 CLASS_POINTS = 10
 """Number of points in the curve of epsilon by cluster size, for more than two classes."""
 

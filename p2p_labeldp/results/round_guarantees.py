@@ -4,8 +4,8 @@ With *resampling*, each roster is accounted for under its own rule, which allows
 (``accounting.planning``). With a *permutation*, a trusted shuffler loses no label, so ``tolerated_loss`` has no effect.
 Its flip probability is the given one, or the smallest whose exact epsilon at delta = 1/s^2 is within the target.
 
-Epsilon against a coalition is slow to compute for large rosters (seconds for s = 200, half a minute for s = 1000).
-Above ``SEARCHED_SIZE`` only a few values are tried, and above ``TRIED_SIZE`` the local epsilon is used, which holds
+Epsilon against a coalition needs a search for each roster, and a round can have hundreds of them. Above
+``SEARCHED_SIZE`` only a few values are tried, and above ``TRIED_SIZE`` the local epsilon is used, which holds
 against every coalition. In both cases the method says ``bound``.
 """
 
@@ -33,12 +33,12 @@ from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 SEARCHED_SIZE = 100
-"""Largest roster for which the epsilon of a coalition is searched (a quarter of a second)."""
+"""Largest roster for which the epsilon of a coalition is searched. Signed statements depend on it."""
 MANY = 5
 """Minimum number of rosters for which guarantees are calculated in one batch instead of one by one."""
 NOT_SEARCHED = "bound: coalition in the roster, not searched"
 TRIED_SIZE = 1000
-"""Largest roster for which the values of ``TRIED`` are tested as a coalition's epsilon (one or two seconds each)."""
+"""Largest roster for which the values of ``TRIED`` are tested as a coalition's epsilon."""
 TRIED = (1.0, 1.1, 1.5)
 """Candidates for a coalition's epsilon, as multiples of the epsilon against the learner alone."""
 
@@ -238,7 +238,7 @@ def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_class
 def _resampling_epsilon(plan: RosterPlan, delta: float, target: float | None) -> float:
     """Returns ``target`` if the roster meets this epsilon, otherwise the roster's computed epsilon.
 
-    If the target is met, the exact epsilon is only slightly smaller and takes twenty times as long to find.
+    If the target is met, the exact epsilon is only slightly smaller, and would need a search.
     """
     roster = (plan.size, plan.holding_minimum, plan.flip_probability)
     classes = plan.num_classes
