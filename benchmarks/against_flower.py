@@ -7,8 +7,9 @@ Flower gets 455 virtual clients, each with one row of the demo's table, on which
 regression. Ray runs them in one worker process for each core. The two programs do different work: Flower's clients
 neither sign their messages nor talk to each other. So this compares what a user waits for, from the command to its end.
 
-Flower, the demo and the packed demo of ``rounds.py`` take turns, and each goes first in turn. The CPU time includes all
-of Ray's processes. Ray uses only the loopback, and neither it nor Flower reports its use. The script needs Linux.
+Flower, the demo and the packed demo of ``rounds.py`` take turns, and each goes first in turn. Flower's CPU time
+includes all of Ray's processes, except for the last 0.2 s of each. Ray uses only the loopback, and neither it nor
+Flower reports its use. The script needs Linux.
 """
 
 import argparse
@@ -19,6 +20,7 @@ import statistics
 import subprocess
 import tempfile
 import time
+from collections import defaultdict
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -28,6 +30,7 @@ import rounds
 from sklearn.datasets import load_breast_cancer
 
 CLIENTS = 455
+POLL_SECONDS = 0.2
 PR_SET_CHILD_SUBREAPER = 36
 OFFLINE = {
     "FLWR_TELEMETRY_ENABLED": "0",
@@ -86,25 +89,43 @@ def flower(python: str) -> tuple[float, float]:
         # Without this file, Ray asks the metadata services of three clouds where it runs, even with its statistics off.
         Path(home, "ray_bootstrap_config.yaml").write_text("{}", encoding="utf-8")
         variables = {**os.environ, **OFFLINE, "HOME": home, "RAY_TMPDIR": home}
-        began, before = time.monotonic(), rounds.cpu_seconds()
+        began, ticks = time.monotonic(), {}
         with Path(home, "log").open("w+", encoding="utf-8") as log:  # a pipe would stay open as long as Ray's processes
             try:
-                subprocess.run([python, "-c", FLOWER_APP], cwd=home, env=variables, stdout=log, stderr=log, check=False)
+                program = subprocess.Popen([python, "-c", FLOWER_APP], cwd=home, env=variables, stdout=log, stderr=log)
+                while program.returncode is None:
+                    with suppress(subprocess.TimeoutExpired):
+                        program.wait(POLL_SECONDS)
+                    ticks |= ticks_of_descendants()
                 took = time.monotonic() - began
             finally:
-                end_orphans()
+                end_descendants()
             log.seek(0)
             said = log.read()
     if f"{CLIENTS} replied" not in said:
         raise SystemExit(f"{said}\nFlower did not finish a round of {CLIENTS} clients; its messages are above")
-    cpu = rounds.cpu_seconds() - before
-    print(f"Flower: {CLIENTS} replied, {took:.1f} s, {cpu:.1f} s of CPU", flush=True)
+    cpu = sum(ticks.values()) / os.sysconf("SC_CLK_TCK")
+    print(f"Flower: {CLIENTS} replied, {took:.1f} s, {cpu:.1f} s of CPU in {len(ticks)} processes", flush=True)
     return took, cpu
 
 
-def end_orphans() -> None:
-    """Ends the processes that Ray has left behind, and waits for them, so that their CPU time is counted."""
-    for pid in rounds.family(os.getpid())[1:]:
+def ticks_of_descendants() -> dict[int, int]:
+    """Returns the CPU time of each descendant. ``getrusage`` lacks those for which no parent waits, as in Ray."""
+    children = defaultdict(dict)
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with suppress(OSError):  # it has just ended
+            fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+            children[int(fields[1])][int(pid)] = int(fields[11]) + int(fields[12])  # in user mode, and in the kernel
+    found, ticks = [os.getpid()], {}
+    for parent in found:
+        found += children[parent]
+        ticks |= children[parent]
+    return ticks
+
+
+def end_descendants() -> None:
+    """Ends the processes that Ray has left behind, and waits for them, so that they do not count for the next run."""
+    for pid in ticks_of_descendants():
         with suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
     with suppress(ChildProcessError):
