@@ -28,7 +28,7 @@ pytestmark = [pytest.mark.slow, needs("forked peers"), pytest.mark.filterwarning
 FUNCTIONS = {"run": "simulate()", **{job: f"{job}()" for job in ("compare", "measure", "sweep", "federate")}}
 OF_LABELS = {
     "mechanism.target_epsilon": ("epsilon", [0.5, 2.0, 2.0, -1.0]),
-    "mechanism.flip_probability": ("flip", [0.02, 0.3]),
+    "mechanism.flip_probability": ("flip", [0.02, 0.3, 1.5]),
     "clusters.count": ("clusters", [1, 2, 2, 50]),
     "clusters.size": ("cluster_size", [10, 24, 30]),
     "clusters.minimum_size": ("minimum_size", [10, 25, 40]),

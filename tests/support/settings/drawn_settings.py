@@ -216,6 +216,7 @@ def _is_impossible(config, values, use):
             and (config.mechanism.kind, config.learner.model) != ("uniform_rr", "logistic_regression"),
             config.network.discovery == "learner" and not config.exchange.quorum,
             config.updates.masked and (config.data.csv or use.engine != "population"),
+            config.updates.masked and values.get("updates.central_epsilon", 1) < 1,  # too much noise for so few peers
             measures and config.exchange.kind == "permute",
             measures and config.mechanism.kind == "masked_feature_sums",
             measures and (has_images or not config.resamples) and (has_peers or leaving),
