@@ -3,9 +3,8 @@
 from dataclasses import dataclass
 from typing import Any
 
-from p2p_labeldp.measuring.output import figures, printed_answer
+from p2p_labeldp.measuring.output import figures, printed_answer, verdicts
 from p2p_labeldp.measuring.record import MeasureRecord
-from p2p_labeldp.measuring.row import columns
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.tabular import Tabular
 
@@ -28,7 +27,7 @@ class MeasureResult(MeasureRecord, Tabular):
     """
 
     def _rows(self) -> list[dict[str, Any]]:
-        return [columns(row) for row in self.rows]
+        return [verdicts.columns_with_verdict(row) for row in self.rows]
 
     def plot(self, ax: Any = None) -> Any:
         """Draws the calculated and the measured epsilon against the cluster size, and returns the Matplotlib axes.

@@ -81,7 +81,9 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     mechanism: str
     """Name and digest of the user's mechanism that was measured in place of an engine; a key; or empty."""
     verdict: str
-    """``fail`` if a check failed, or the estimate is far above ``epsilon``; otherwise ``pass``."""
+    """``fail`` if a check failed, or the estimate is far above ``epsilon``; otherwise ``pass``. ``measure.csv`` and
+    ``frame()`` have ``unclear`` in place of ``pass`` if there is a ``caveat``, or if the interval is too wide or lies
+    above ``epsilon``."""
     least_p_value: float | None
     """Smallest p-value of the conformance tests."""
     accuracy: float | None

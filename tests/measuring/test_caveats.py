@@ -1,5 +1,6 @@
 """An audit or a measurement that could not have found a fault is not praised."""
 
+import csv
 import json
 import math
 import warnings
@@ -16,7 +17,8 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted
-from p2p_labeldp.measuring.output import figures, printed_answer
+from p2p_labeldp.measuring.output import figures, printed_answer, result_files
+from p2p_labeldp.measuring.result import MeasureResult
 from p2p_labeldp.reports.terminal import layout
 
 NO_MODELS = {"sizes": [8], "settings": {"data.peers": 6}, "steps": 0}
@@ -134,6 +136,27 @@ def test_a_measurement_agrees_only_if_every_size_has_a_narrow_interval(row):
     for low, high in (0.0, math.inf), (0.1, 3.0):
         assert verdict_on(narrow, with_interval(row, low, high)).startswith("Unclear: ")
     assert not verdict_on(with_interval(row, math.nan, math.nan)).startswith(("Agrees", "Passed"))
+
+
+@pytest.mark.medium
+@pytest.mark.usefixtures("without_figure_files")
+def test_the_saved_table_says_pass_only_where_the_screen_does_not_warn(row, tmp_path):
+    pytest.importorskip("pandas")
+    narrow = with_interval(row, 0.8, 0.9)
+    cases = [
+        (narrow, "Agrees", "pass"),
+        (with_interval(row, 0.1, 0.2), "Passed", "pass"),
+        (msgspec.structs.replace(narrow, caveat=caveats.FEW_FLIPS), "Unclear", "unclear"),
+        (with_interval(row, 0.1, 3.0), "Unclear", "unclear"),
+        (with_interval(row, 0.9, 1.0), "Does not agree", "unclear"),
+        (msgspec.structs.replace(with_interval(row, 0.1, 3.0), verdict="fail", failed="epsilon"), "Failed", "fail"),
+    ]
+    for one, on_screen, in_table in cases:
+        assert verdict_on(one).startswith(on_screen)
+        result_files.write([one], tmp_path)
+        with (tmp_path / "measure.csv").open(encoding="utf-8-sig") as file:
+            assert [saved["verdict"] for saved in csv.DictReader(file)] == [in_table]
+        assert list(MeasureResult(rows=(one,)).frame()["verdict"]) == [in_table]
 
 
 @pytest.mark.medium

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.auditing.epsilon_estimates.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.measuring.computing import model_quality
-from p2p_labeldp.measuring.output import captions, notes, printed_tables, scores, size_choice
+from p2p_labeldp.measuring.output import captions, notes, printed_tables, scores, size_choice, verdicts
 from p2p_labeldp.measuring.record import MeasureRecord
 from p2p_labeldp.measuring.row import Row
 from p2p_labeldp.reports.html.text_sections import html_of
@@ -21,7 +21,6 @@ _METHODS = {
     ),
 }
 _NOT_VALID = "Do not rely on the epsilon below: it holds only for code that passes these checks."
-_NARROW = 0.1  # an interval of this width is narrow enough even for an epsilon near 0
 
 
 def sections(rows: Sequence[Row], *, data: str = "", more: str = "") -> list[TextSection]:
@@ -171,16 +170,9 @@ def _agreement(rows: Sequence[Row]) -> list[Marked]:
     if below := [row for row in estimated if (row.epsilon_measured_high or 0.0) < row.epsilon]:
         where = f"At {captions.sizes(below)}, the interval is below the {calculated} one."
         return [Marked(Tone.GOOD, "Passed:", f"no check failed. {where}")]
-    if wide := [row for row in estimated if not _is_narrow(row)]:
+    if wide := [row for row in rows if verdicts.is_too_wide(row)]:
         where = f"at {captions.sizes(wide)} the interval is too wide to confirm the {calculated} epsilon"
         return [Marked(Tone.WARNING, "Unclear:", f"no check failed, but {where}.")]
     if len(estimated) < len(rows):
         return [Marked(Tone.GOOD, "Passed:", "no check failed, and no bound is above the stated epsilon.")]
     return [Marked(Tone.GOOD, "Agrees:", f"every interval contains the {calculated} epsilon, and no check failed.")]
-
-
-def _is_narrow(row: Row) -> bool:
-    """Returns whether an interval is narrower than the epsilon that it is to confirm."""
-    assert row.epsilon_measured_low is not None
-    assert row.epsilon_measured_high is not None
-    return row.epsilon_measured_high - row.epsilon_measured_low < max(row.epsilon, _NARROW)

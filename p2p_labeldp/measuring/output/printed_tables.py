@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from p2p_labeldp.measuring.computing import model_quality
-from p2p_labeldp.measuring.output import captions, plain_resampling, scores
+from p2p_labeldp.measuring.output import captions, plain_resampling, scores, verdicts
 from p2p_labeldp.measuring.row import Row, has_too_few_rows
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.terminal.layout import TextTable
@@ -68,7 +68,7 @@ _PAPER = _number("paper ~", lambda row: row.paper_epsilon)
 _TRIALS = _number("trials", lambda row: row.trials)
 _TOLERATED = _number("tolerated", lambda row: row.tolerated_loss, _share)
 _RULE = SizeColumn("rule", lambda row: row.adversary or "none")
-_VERDICT = SizeColumn("verdict", lambda row: "unclear" if row.caveat else row.verdict)
+_VERDICT = SizeColumn("verdict", verdicts.in_tables)
 _CONFORMS = replace(_VERDICT, heading="conforms")
 _REAL_SIZE = SizeColumn("at size", _real_size)
 _MODELS = SizeColumn("models", _count_of_models)
