@@ -12,6 +12,7 @@ from p2p_labeldp.sweeping.output.setting_labels import value_of
 from p2p_labeldp.sweeping.record import SweepRecord, points_of
 from p2p_labeldp.user_io.wording import rounded_up
 
+NONE_STATED = "none stated"  # in place of the epsilon of a mechanism that claims none
 _MOST_LISTED = 3  # values of one setting in a sentence
 
 

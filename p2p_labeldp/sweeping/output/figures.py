@@ -40,6 +40,7 @@ _INCOMPLETE = {"marker": "x", "linestyle": "none", "markersize": 6}
 _UNPROVED = {"linestyle": "none", "markerfacecolor": "white"}
 _MOST_LINES = 30
 _MOST_TICKS = 9
+_ROOM_FOR_WORDS = 0.4  # share of a panel's height that upright words at its top need
 _LONGEST_AXIS_NAME = 36  # letters in one line
 
 
@@ -150,12 +151,23 @@ def _coincide(sweep: SweepRecord, panel: _Panel, lines: Sequence[SweepLine]) -> 
 def _mark_no_privacy(sweep: SweepRecord, axes: Any, places: Any, lines: Sequence[SweepLine]) -> None:
     """Says where epsilon is infinite, in the colour of that line if it is the only one."""
     upright = {"transform": axes.get_xaxis_transform(), "rotation": 90, "ha": "center", "va": "top"}
+    is_above_a_point = False
     for index, place in enumerate(places):
         marked = [line for line in lines if line.points[index].epsilon == math.inf]
         if marked:
             is_unstated = all(captions.states_nothing(sweep, line.points[index]) for line in marked)
             colour = marked[0].style["color"] if len(marked) == 1 else "black"
-            axes.text(place, 0.98, "none stated" if is_unstated else "no privacy", color=colour, **upright)
+            axes.text(place, 0.98, captions.NONE_STATED if is_unstated else "no privacy", color=colour, **upright)
+            is_above_a_point |= len(marked) < len(lines)
+    if is_above_a_point:
+        _clear_the_top(axes)
+
+
+def _clear_the_top(axes: Any) -> None:
+    """Extends the vertical axis, also a logarithmic one, so that all that is drawn lies below the words."""
+    scale = axes.yaxis.get_transform()
+    low, high = scale.transform(axes.get_ylim())
+    axes.set_ylim(scale.inverted().transform([low, low + (high - low) / (1 - _ROOM_FOR_WORDS)]))
 
 
 def _would_mislead(sweep: SweepRecord, point: PointMeans, panel: _Panel) -> bool:

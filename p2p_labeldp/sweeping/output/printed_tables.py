@@ -9,7 +9,7 @@ from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.sweeping.computing.setting_names import name_of
 from p2p_labeldp.sweeping.means import PointMeans
-from p2p_labeldp.sweeping.output import quantities, scores
+from p2p_labeldp.sweeping.output import captions, quantities, scores
 from p2p_labeldp.sweeping.output.quantities import Quantity
 from p2p_labeldp.sweeping.output.setting_labels import value_of
 from p2p_labeldp.sweeping.record import SweepRecord, points_of
@@ -90,8 +90,14 @@ def _further_columns(sweep: SweepRecord, points: Sequence[PointMeans]) -> Iterat
         columns = columns | {quantities.duration: (unit.name, lambda seconds: _with_two_digits(seconds / unit.seconds))}
     for quantity, (heading, written) in columns.items():
         if quantities.is_shown(sweep, quantity):
-            means = (quantity(point).mean for point in points)
-            yield [heading, *("-" if mean is None else written(mean) for mean in means)]
+            yield [heading, *(_cell(sweep, point, quantity, written) for point in points)]
+
+
+def _cell(sweep: SweepRecord, point: PointMeans, quantity: Quantity, written: Callable[[float], str]) -> str:
+    if quantity in quantities.GUARANTEES and captions.states_nothing(sweep, point):
+        return captions.NONE_STATED if quantity is quantities.epsilon else "-"
+    mean = quantity(point).mean
+    return "-" if mean is None else written(mean)
 
 
 def _with_two_digits(number: float) -> str:

@@ -103,6 +103,31 @@ def test_a_point_without_privacy_does_not_get_the_best_delta():
     assert [text.get_text() for axes in (of_epsilon, of_delta) for text in axes.texts] == ["no privacy"] * 2
 
 
+def beside_a_variant(*deltas):
+    """Returns a sweep of resampling, and of a user's mechanism that claims no epsilon."""
+    unstated = GOOD | {"epsilon": np.inf, "delta": 0, "local_epsilon": np.inf, "epsilon_proved": False}
+    stated = [GOOD | {"epsilon": 1, "delta": delta, "local_epsilon": 2, "epsilon_proved": True} for delta in deltas]
+    varied = {"clusters.size": [16, 64], "mechanism.kind": ["resampling", "own"]}
+    return sweep_of(varied, *([run] for one in stated for run in (one, unstated)))
+
+
+def test_a_missing_claim_is_not_shown_as_an_infinite_epsilon():
+    done = beside_a_variant(0.01, 0.001)
+    assert [row[-2:] for row in cells(done)[:3]] == [["epsilon", "delta"], ["1", "0.01"], ["none stated", "-"]]
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("second_delta", [0.001, 0.00001], ids=["linear", "logarithmic"])
+def test_the_words_for_a_missing_claim_stand_above_all_points(second_delta):
+    figure = beside_a_variant(0.01, second_delta).figure()
+    figure.draw_without_rendering()
+    marked = [(axes, text) for axes in figure.axes for text in axes.texts if text.get_text() == "none stated"]
+    assert len(marked) == 4
+    for axes, text in marked:
+        points = axes.lines[0].get_window_extent()
+        assert text.get_window_extent().y0 > points.y1
+
+
 def test_a_pickle_does_not_bring_back_the_means_of_an_earlier_version():
     done = sweep_of({LEAVING: [0.9]}, [LOST])
     del done.rows[0]["auc_non_private"]
