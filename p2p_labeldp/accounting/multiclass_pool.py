@@ -134,7 +134,7 @@ class _FairBitCells(NamedTuple):
     @property
     def high(self) -> Ints:
         """The largest n of each cell."""
-        return np.array((*self.low[1:], self.top + 1)) - 1
+        return np.array([*(low - 1 for low in self.low[1:]), self.top])
 
 
 @array_cache(megabytes=16, size_of=lambda arrays: sum(array.nbytes for array in arrays))
