@@ -332,7 +332,7 @@ class Accountant:
         Raises:
             UnsupportedComposition: Nothing was released.
         """
-        return sum_of_releases.losses(self._history.largest_counts, view)
+        return sum_of_releases.exported(self._history.largest_counts, view)
 
     def to_event(self) -> Any:
         """The releases as a ``ComposedDpEvent`` of dp-accounting, for neighbours that differ by ``REPLACE_ONE``.

@@ -9,17 +9,22 @@ The privacy loss distribution (PLD) rounds losses up to a grid, so it gives an u
 (RDP) gives an older bound for add or remove. It is looser, unless epsilon is so small that the grid matters.
 """
 
+from __future__ import annotations
+
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
-from p2p_labeldp.accounting import library
-from p2p_labeldp.accounting.dp_sgd import renyi
+from p2p_labeldp.accounting.dp_sgd import loss_grid, renyi, step_losses
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.errors import ConfigurationError, check_number
 
+if TYPE_CHECKING:
+    from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
+
 Relation = Literal["replace", "add_or_remove"]
+_CHANGES: dict[Relation, tuple[step_losses.Change, ...]] = {"replace": ("REPLACE",), "add_or_remove": ("REMOVE", "ADD")}
 
 INTERVAL = 1e-4
 """Grid spacing if the largest loss of one step is between 1 and ``RANGE``. It shrinks in proportion below 1."""
@@ -48,8 +53,8 @@ MOST_NOISE = 1000.0
 _MIN_BRACKET_RATIO = 1 + 1e-6
 """Ratio of the two ends of the range at which the search stops."""
 _NEAR_MIN_NOISE = math.sqrt(LEAST_NOISE * math.sqrt(LEAST_NOISE * math.sqrt(LEAST_NOISE)))
-"""The third multiplier of a bisection from 1 towards ``LEAST_NOISE``. Few targets need less noise, and each evaluation
-there takes about half a second."""
+"""The third multiplier of a bisection from 1 towards ``LEAST_NOISE``. Few targets need less noise, and evaluations
+there are the slowest."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,26 +79,29 @@ class SubsampledGaussian:
     def pld_epsilon(self, delta: float, *, relation: Relation = "replace") -> float:
         """Returns an upper bound on epsilon at ``delta`` >= 1e-12, from privacy loss distributions.
 
-        It is infinite if the rounding error of composing all steps reaches ``delta``.
+        It is infinite if the rounding error of composing all steps reaches ``delta``. All steps are composed on one
+        grid, which must not change, because runs have signed this epsilon and ``verify`` computes it again.
         """
-        library.require()
-        from dp_accounting import NeighboringRelation
-        from dp_accounting.pld import privacy_loss_distribution as pld
-
         remaining_delta = check_supported_delta(delta) - CONVOLUTION_ERROR * self.steps
         if remaining_delta <= 0:
             return math.inf
-        neighbours = {
-            "replace": NeighboringRelation.REPLACE_ONE,
-            "add_or_remove": NeighboringRelation.ADD_OR_REMOVE_ONE,
-        }
-        step = pld.from_gaussian_mechanism(
-            self.noise_multiplier,
-            sampling_prob=self.sampling_probability,
-            value_discretization_interval=self._interval,
-            neighboring_relation=neighbours[relation],
-        )
-        return float(step.self_compose(self.steps).get_epsilon_for_delta(remaining_delta))
+        changes = _CHANGES[relation]
+        if self.sampling_probability == 1:  # adding an example then has the same losses as removing one
+            changes = changes[:1]
+        steps = (self._step(change, self._interval) for change in changes)
+        return max(float(step.self_compose(self.steps).get_epsilon_for_delta(remaining_delta)) for step in steps)
+
+    def losses(self, finest: float | None = None) -> PrivacyLossDistribution:
+        """Returns a privacy loss distribution that dominates all steps, for a replaced example.
+
+        The spacing of its grid is ``finest`` times a power of two, as in ``loss_grid``. By default ``finest`` is the
+        spacing of ``pld_epsilon``.
+        """
+        interval = self._interval if finest is None else finest
+        lowest, highest = step_losses.loss_range(self.noise_multiplier, self.sampling_probability, "REPLACE")
+        while highest - lowest > MOST_POINTS * interval:
+            interval *= 2
+        return loss_grid.repeated(self._step("REPLACE", interval), self.steps)
 
     def rdp_epsilon(self, delta: float) -> float:
         """Bounds epsilon at ``delta`` for adding or removing one example, using Renyi orders up to 10^6."""
@@ -102,6 +110,11 @@ class SubsampledGaussian:
             sampling_probability=self.sampling_probability,
             steps=self.steps,
             delta=check_supported_delta(delta),
+        )
+
+    def _step(self, change: step_losses.Change, interval: float) -> PrivacyLossDistribution:
+        return loss_grid.symmetric(
+            step_losses.on_grid(self.noise_multiplier, self.sampling_probability, change, interval)
         )
 
     @property

@@ -11,18 +11,19 @@ distribution, by which different releases are composed.
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from functools import lru_cache
 from typing import TYPE_CHECKING, Self
 
 import msgspec
 import numpy as np
 
-from p2p_labeldp.accounting import gaussian_shares, library
+from p2p_labeldp.accounting import gaussian_shares
 from p2p_labeldp.accounting.distributions.binomial import likely_range, pmf
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
-from p2p_labeldp.accounting.dp_sgd import gaussian
-from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian
+from p2p_labeldp.accounting.dp_sgd import gaussian, loss_grid
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import CONVOLUTION_ERROR, LEAST_DELTA, SubsampledGaussian
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import ConfigurationError
@@ -68,8 +69,15 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
         raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """Returns a privacy loss distribution that dominates the release, on the grid of ``privacy_profile``."""
+        """Returns a privacy loss distribution that dominates the release.
+
+        It is on the grid of ``privacy_profile``, or on one that ``loss_grid`` has made coarser.
+        """
         raise NotImplementedError  # abstract; a Struct cannot derive from ABC
+
+    def rounding(self, view: str) -> float:
+        """Returns the amount by which rounding can lower a delta that is computed from ``losses``."""
+        return privacy_profile.CONVOLUTION_ERROR
 
     def is_exact(self, view: str) -> bool:
         """Returns whether epsilon and delta are exact, not upper bounds."""
@@ -155,7 +163,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         profile = privacy_profile.pure(self._epsilon_per_release(view))
         if profile[-1] == 1:  # all losses lie beyond the grid, and dp-accounting cannot compose only infinite ones
             return privacy_profile.no_privacy()
-        return privacy_profile.losses(profile).self_compose(self.times)
+        return loss_grid.repeated(privacy_profile.losses(profile), self.times)
 
     def is_exact(self, view: str) -> bool:
         """Returns True only for a single release by uniform randomized response; other values are upper bounds."""
@@ -187,19 +195,32 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
 
     def epsilon(self, view: str, delta: float) -> float:
         """Returns epsilon, exact without sampling. With sampling it is a PLD bound, infinite for delta below 1e-12."""
-        if self.sampling_probability == 1:
+        if self.sampling_probability == 1 or self.noise_multiplier < NO_NOISE:  # doubles cannot resolve such losses
             return gaussian.epsilon(self._mu, delta)
-        return self._mechanism().pld_epsilon(delta) if delta >= LEAST_DELTA else math.inf
+        remaining = delta - CONVOLUTION_ERROR * self.steps
+        if delta < LEAST_DELTA or remaining <= 0:
+            return math.inf
+        return loss_grid.epsilon(_noisy_steps(self._mechanism(), None), remaining)
 
     def delta(self, view: str, epsilon: float) -> float:
         """Returns delta: exact without sampling, otherwise a bound from the privacy loss distribution."""
         if self.sampling_probability == 1:
             return float(gaussian.delta(self._mu, epsilon))
-        return min(1.0, float(self.losses(view).get_delta_for_epsilon(epsilon)) + 2e-16 * self.steps)
+        return min(1.0, float(self.losses(view).get_delta_for_epsilon(epsilon)) + CONVOLUTION_ERROR * self.steps)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
         """Returns the privacy loss distribution, given that a changed label can reverse a clipped gradient."""
-        return _noisy_steps(self)
+        mechanism = self._mechanism()
+        if self.sampling_probability == 1:  # then all steps are one Gaussian mechanism
+            mechanism = replace(mechanism, noise_multiplier=self.noise_multiplier / math.sqrt(self.steps), steps=1)
+        if mechanism.noise_multiplier < LEAST_NOISE or CONVOLUTION_ERROR * mechanism.steps >= 1:
+            return privacy_profile.no_privacy()
+        return _noisy_steps(mechanism, privacy_profile.INTERVAL)
+
+    def rounding(self, view: str) -> float:
+        """Returns the error of all convolutions. With sampling, each step has one."""
+        convolved = 0 if self.sampling_probability == 1 else self.steps
+        return privacy_profile.CONVOLUTION_ERROR + CONVOLUTION_ERROR * convolved
 
     def is_exact(self, view: str) -> bool:
         """Returns True without sampling, because all steps then compose to one Gaussian mechanism."""
@@ -229,6 +250,9 @@ class SeenInPart(Release, frozen=True, kw_only=True):
 
     def losses(self, view: str) -> PrivacyLossDistribution:
         return self._part_visible_to(view).losses(view)
+
+    def rounding(self, view: str) -> float:
+        return self._part_visible_to(view).rounding(view)
 
     def is_exact(self, view: str) -> bool:
         """Returns False: epsilon and delta of this release are only upper bounds."""
@@ -300,20 +324,6 @@ class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
         return PureRelease(mechanism="updates", level=self.report_epsilon, times=self.reports)
 
 
-@lru_cache(maxsize=64)
-def _noisy_steps(steps: NoisySteps) -> PrivacyLossDistribution:
-    library.require()
-    from dp_accounting import NeighboringRelation
-    from dp_accounting.pld import privacy_loss_distribution as pld
-
-    once = steps.sampling_probability == 1  # then all steps are one Gaussian mechanism
-    noise = steps.noise_multiplier / math.sqrt(steps.steps if once else 1)
-    if noise < LEAST_NOISE:
-        return privacy_profile.no_privacy()
-    step = pld.from_gaussian_mechanism(
-        noise,
-        sampling_prob=steps.sampling_probability,
-        value_discretization_interval=privacy_profile.INTERVAL,
-        neighboring_relation=NeighboringRelation.REPLACE_ONE,
-    )
-    return step if once else step.self_compose(steps.steps)
+@lru_cache(maxsize=16)
+def _noisy_steps(mechanism: SubsampledGaussian, finest: float | None) -> PrivacyLossDistribution:
+    return mechanism.losses(finest)

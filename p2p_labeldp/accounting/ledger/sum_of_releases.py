@@ -13,8 +13,8 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache, reduce
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.accounting.dp_sgd import loss_grid
 from p2p_labeldp.accounting.ledger import privacy_profile
-from p2p_labeldp.accounting.ledger.privacy_profile import CONVOLUTION_ERROR
 from p2p_labeldp.accounting.ledger.releases import Release
 from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
 from p2p_labeldp.errors import UnsupportedComposition
@@ -36,9 +36,10 @@ def epsilon(releases: Counts, view: str, delta: float) -> float:
     if count <= 1:
         return max((release.epsilon(view, target) for release in releases), default=0.0)
     basic = sum(times * _cached_epsilon(release, view, target / count) for release, times in releases.items())
-    if target < LEAST_DELTA or basic == 0:
+    remaining = target - rounding(releases, view)
+    if target < LEAST_DELTA or remaining <= 0 or basic == 0:
         return basic
-    return min(basic, float(losses(releases, view).get_epsilon_for_delta(target - CONVOLUTION_ERROR * count)))
+    return min(basic, loss_grid.epsilon(losses(releases, view), remaining))
 
 
 def delta(releases: Counts, view: str, epsilon: float) -> float:
@@ -47,7 +48,7 @@ def delta(releases: Counts, view: str, epsilon: float) -> float:
     count = sum(releases.values())
     if count <= 1:
         return max((release.delta(view, target) for release in releases), default=0.0)
-    return min(1.0, float(losses(releases, view).get_delta_for_epsilon(target)) + CONVOLUTION_ERROR * count)
+    return min(1.0, float(losses(releases, view).get_delta_for_epsilon(target)) + rounding(releases, view))
 
 
 def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
@@ -61,6 +62,16 @@ def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
     return _compose_losses(frozenset(releases.items()), view)
 
 
+def rounding(releases: Counts, view: str) -> float:
+    """Returns the amount by which rounding can lower a delta that is computed from ``losses``."""
+    return sum(times * release.rounding(view) for release, times in releases.items())
+
+
+def exported(releases: Counts, view: str) -> PrivacyLossDistribution:
+    """Returns ``losses`` on dp-accounting's default grid, because that library composes only equal grids."""
+    return loss_grid.refined(losses(releases, view), privacy_profile.INTERVAL)
+
+
 @lru_cache(maxsize=64)
 def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
     distributions = []
@@ -68,8 +79,8 @@ def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> Priv
         once = _cached_loss_distribution(release, view)
         if once.get_delta_for_epsilon(math.inf) >= 1 - LEAST_DELTA:  # dp-accounting cannot compose only infinite losses
             return privacy_profile.no_privacy()
-        distributions.append(once.self_compose(times))
-    return reduce(lambda first, second: first.compose(second), distributions)
+        distributions.append(loss_grid.repeated(once, times))
+    return reduce(loss_grid.composed, distributions)
 
 
 @lru_cache(maxsize=1024)

@@ -57,6 +57,9 @@ class WorstOf(Release, frozen=True, kw_only=True):
         profile = np.maximum.reduce([_profile(option, view) for option in self.options])
         return privacy_profile.losses(profile, negligible=_TAIL)
 
+    def rounding(self, view: str) -> float:
+        return max(sum_of_releases.rounding(dict(option), view) for option in self.options)
+
 
 def candidates(periods: Sequence[Sequence[Option]]) -> list[Counter[Release]]:
     """Returns counts of releases, such that every choice of one option from each period is bounded by one of them.

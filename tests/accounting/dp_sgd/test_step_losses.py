@@ -1,0 +1,24 @@
+"""One step of DP-SGD has the privacy loss distribution that dp-accounting computes point by point."""
+
+import pytest
+
+from p2p_labeldp.accounting.dp_sgd import step_losses
+
+pytestmark = pytest.mark.medium
+
+
+@pytest.mark.parametrize("change", ["ADD", "REMOVE", "REPLACE"])
+@pytest.mark.parametrize(("noise", "sampling"), [(0.2, 0.01), (0.7312, 0.035), (1.37, 0.9), (3.0, 1.0)])
+def test_the_masses_are_those_of_the_library(noise, sampling, change):
+    from dp_accounting import NeighboringRelation
+    from dp_accounting.pld.privacy_loss_distribution import from_gaussian_mechanism
+
+    relation = NeighboringRelation.REPLACE_ONE if change == "REPLACE" else NeighboringRelation.ADD_OR_REMOVE_ONE
+    both = from_gaussian_mechanism(
+        noise, sampling_prob=sampling, value_discretization_interval=0.01, neighboring_relation=relation
+    )
+    theirs = (both._pmf_add if change == "ADD" else both._pmf_remove).to_dense_pmf()
+    ours = step_losses.on_grid(noise, sampling, change, 0.01)
+    assert ours._lower_loss == theirs._lower_loss
+    assert ours._probs == pytest.approx(theirs._probs, rel=1e-9, abs=1e-13)
+    assert ours._infinity_mass == pytest.approx(theirs._infinity_mass, rel=1e-6, abs=0)
