@@ -91,7 +91,7 @@ def non_private(prepared: Prepared) -> Vector:
     peers = population.SeededPeers(prepared.study)
     parameters = prepared.model.initial(PUBLIC_SEED)
     for number in range(prepared.planned.rounds):
-        total = sum((peers.update(i, parameters) for i in peers.cohort(number)), np.zeros_like(parameters))
+        total = sum(peers.updates(peers.cohort(number), parameters), np.zeros_like(parameters))
         parameters = peers.manifest.step(parameters, total / prepared.planned.expected_cohort)
     return parameters
 

@@ -26,6 +26,8 @@ from p2p_labeldp.optional.updates import table_split
 from p2p_labeldp.optional.updates.public_rows import PublicRows, Source
 from p2p_labeldp.optional.updates.table_split import TableSplit
 
+_FLOATS = (float, np.floating)  # a union would be built anew for each cell
+
 
 def split(
     given: Any,
@@ -81,7 +83,7 @@ def text_of(value: object) -> str:
 
 def _without_type(value: Any) -> Any:
     """Returns a whole float as an integer. In pandas, one missing value turns all integers of a column into floats."""
-    is_whole = isinstance(value, float | np.floating) and float(value).is_integer() and abs(float(value)) < 1e15
+    is_whole = isinstance(value, _FLOATS) and float(value).is_integer() and abs(float(value)) < 1e15
     return int(value) if is_whole else value
 
 

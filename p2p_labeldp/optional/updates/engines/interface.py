@@ -118,14 +118,22 @@ def compute_of(
     Raises:
         ConfigurationError: The features are not finite. This is detected before the first round.
     """
-    rows = standardised(features, manifest)
-    label_array = np.asarray(labels)
+    rows = checked_rows(features, manifest)
+    return partial(local_update_of(manifest, model).compute, features=rows, labels=np.asarray(labels))
+
+
+def checked_rows(features: npt.ArrayLike, manifest: FederationManifest | FederationTerms) -> npt.NDArray[np.float64]:
+    """Returns the ``standardised`` features. Raises ``ConfigurationError`` if they are not finite."""
     if not np.isfinite(np.asarray(features, dtype=np.float64)).all():
         raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="features")
-    local_update = LocalUpdate(
+    return standardised(features, manifest)
+
+
+def local_update_of(manifest: FederationManifest | FederationTerms, model: Model) -> LocalUpdate:
+    """Returns the rule by which the peers of a run compute their updates."""
+    return LocalUpdate(
         model=model, max_radius=manifest.max_radius, steps=manifest.local_steps, rate=manifest.local_rate
     )
-    return partial(local_update.compute, features=rows, labels=label_array)
 
 
 def computes_of(manifest: FederationManifest, features: Sequence[float], label: int) -> tuple[Compute, Compute]:
@@ -163,10 +171,6 @@ class UpdateStudy:
 
     def __len__(self) -> int:
         return len(self.labels)
-
-    def rows_of(self, ordinal: int) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.integer]]:
-        """Returns the features and the label of one peer, with shapes (1, d) and (1,)."""
-        return self.features[ordinal : ordinal + 1], self.labels[ordinal : ordinal + 1]
 
 
 class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):

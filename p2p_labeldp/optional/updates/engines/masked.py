@@ -39,8 +39,8 @@ class MaskedRun:
         peers = len(self._peers.local)
         for number in range(self._manifest.rounds):
             total = self._average.noise(ShareWords(self._seed, number), members=peers)
-            for ordinal in self._peers.cohort(number):
-                total += self._average.to_integers(self._peers.update(ordinal, parameters))
+            for update in self._peers.updates(self._peers.cohort(number), parameters):
+                total += self._average.to_integers(update)
             parameters = self._manifest.step(parameters, self._average.of(total))
             on_event(Averaged(peer="learner", round=number, answers=peers))
         return Trained(model=self._make_trained_model(parameters, complete=True), seconds=time.monotonic() - began)
@@ -101,7 +101,8 @@ class MaskedRun:
         """Returns one peer's noisy vector. An unsampled peer also computes its update, to prevent a timing leak."""
         takes_part = self._manifest.takes_part(Replay(self._seed, ordinal).sampling_word(round_id=b"", number=number))
         noise = self._average.noise(ShareWords(self._seed, number, first=ordinal), members=1)
-        return noise + takes_part * self._average.to_integers(self._peers.update(ordinal, parameters))
+        [update] = self._peers.updates([ordinal], parameters)
+        return noise + takes_part * self._average.to_integers(update)
 
     def _make_trained_model(self, parameters: Vector, *, complete: bool) -> TrainedModel:
         """Returns the result of the run. Cohort sizes come from the seed, because the learner does not know them."""

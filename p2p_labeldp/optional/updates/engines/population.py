@@ -1,8 +1,8 @@
 """Engine that computes all rounds with NumPy arrays, without messages.
 
-The random numbers that decide which peers take part are drawn together. Each selected peer then computes and privatises
-its update with the same random numbers as on the other engines. So a seed gives exactly the same model on all engines,
-and the cost of a round grows with the number of selected peers.
+The random numbers that decide which peers take part are drawn together, and the updates of these peers are computed
+together. Each of them then privatises its update with the same random numbers as on the other engines. So a seed gives
+exactly the same model on all engines, and the cost of a round grows with the number of selected peers.
 
 Without a seed, all random numbers come from streams that are keyed by one secret of the operating system, which is
 never stored. A seed drawn at random would not do: it has 64 bits, and NumPy's generators can be reconstructed from
@@ -10,7 +10,8 @@ their output.
 """
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from itertools import chain
 
 import numpy as np
 import numpy.typing as npt
@@ -19,13 +20,19 @@ from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.optional.updates.accounting.epsilon import PeerLedger
-from p2p_labeldp.optional.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of
-from p2p_labeldp.optional.updates.mechanisms.norms import Vector
+from p2p_labeldp.optional.updates.engines.interface import (
+    PUBLIC_SEED,
+    Trained,
+    TrainedModel,
+    UpdateStudy,
+    checked_rows,
+    local_update_of,
+)
+from p2p_labeldp.optional.updates.mechanisms.norms import Vector, batch_size
 from p2p_labeldp.optional.updates.protocol.manifest import FederationManifest
 from p2p_labeldp.randomness import Replay, keyed_stream
 
 MANY = 2**62
-_BATCH_NUMBERS = 1 << 20  # entries of the updates that are privatised at once
 
 
 class _Peers:
@@ -36,14 +43,18 @@ class _Peers:
         self.model = local.terms.built()
         self.manifest = local.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
         self._mechanism = self.manifest.mechanism
+        self._local_update = local_update_of(self.manifest, self.model)
 
-    def update(self, ordinal: int, parameters: Vector) -> Vector:
-        """Returns a peer's clipped update. If it is not finite, the peer uses zeros: staying away would reveal that."""
-        compute = compute_of(self.manifest, self.model, *self.local.rows_of(ordinal))
-        try:
-            return compute(parameters)
-        except ConfigurationError:
-            return 0.0 * parameters
+    def updates(self, cohort: Sequence[int], parameters: Vector) -> Iterator[Vector]:
+        """Yields the clipped update of each of these peers."""
+        return chain.from_iterable(self._batches(cohort, parameters))
+
+    def _batches(self, cohort: Sequence[int], parameters: Vector) -> Iterator[Vector]:
+        size = batch_size(len(parameters))
+        for start in range(0, len(cohort), size):
+            ordinals = np.asarray(cohort[start : start + size])
+            rows = checked_rows(np.ascontiguousarray(self.local.features[ordinals]), self.manifest)
+            yield self._local_update.compute_many(parameters, rows[:, None], self.local.labels[ordinals, None])
 
 
 class SeededPeers(_Peers):
@@ -61,9 +72,9 @@ class SeededPeers(_Peers):
         return list(map(int, np.flatnonzero(sampled(words, self.manifest))))
 
     def _draw_reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
-        for ordinal in cohort:
+        for ordinal, update in zip(cohort, self.updates(cohort, parameters), strict=True):
             rng = Replay(self.seed, ordinal).update_generator(round_id=b"", number=number)
-            yield self._mechanism.privatise(self.update(ordinal, parameters), rng)
+            yield self._mechanism.privatise(update, rng)
 
     def _noise_generator(self, number: int) -> np.random.Generator:
         return Replay(self.seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
@@ -82,9 +93,7 @@ class _SecretPeers(_Peers):
 
     def _draw_reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
         rng = self._secret.update_generator(round_id=b"reports %d" % number, number=number)
-        size = max(1, _BATCH_NUMBERS // len(parameters))
-        for start in range(0, len(cohort), size):
-            updates = np.array([self.update(ordinal, parameters) for ordinal in cohort[start : start + size]])
+        for updates in self._batches(cohort, parameters):
             yield from self._mechanism.privatise_many(updates, rng)
 
     def _noise_generator(self, number: int) -> np.random.Generator:

@@ -16,16 +16,18 @@ Source: Bhowmick et al., arXiv 1812.00984, section 4 (the central guarantee by s
 """
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import batched, chain
 
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.noise_grid import LARGEST_SUM, NoiseGrid
 from p2p_labeldp.mechanisms.rounded_gaussian import SCALE_BITS, Integers
-from p2p_labeldp.optional.updates.mechanisms.norms import Vector, clip
+from p2p_labeldp.optional.updates.mechanisms.norms import Vector, batch_size, check_update, clip_rows
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,10 +60,6 @@ class NoisyAverage:
                 field="sigma",
             )
 
-    def shrink(self, report: Vector) -> Vector:
-        """Returns the report, scaled down to the norm ``projection`` if it is longer; see ``clip``."""
-        return clip(report, self.projection, self.dimension)
-
     def total(self, reports: Iterable[Vector]) -> Integers | Vector:
         """Clips each report to the norm ``projection`` and adds the reports up.
 
@@ -73,18 +71,19 @@ class NoisyAverage:
             ConfigurationError: A report is invalid, or there are too many for so little noise.
         """
         if self.sigma == 0:
-            return sum((self.shrink(report) for report in reports), np.zeros(self.dimension))
+            return sum(chain.from_iterable(self._clipped(reports)), np.zeros(self.dimension))
         grid = self._grid
         longest = math.floor((Fraction(self.projection) / Fraction(grid.step)) ** 2)
         total = np.zeros(self.dimension, dtype=np.int64)
-        for count, report in enumerate(reports, 1):
+        count = 0
+        for shrunk in self._clipped(reports):
+            count += len(shrunk)
             self.check_reports(count)
-            shrunk = self.shrink(report)
             steps = grid.to_grid(shrunk)
-            while _sum_of_squares(steps, longest) > longest:  # the norm was rounded down when the report was shrunk
-                shrunk = shrunk * (1 - 1e-9)
+            while (is_long := _exceed(steps, longest)).any():  # the norm was rounded down when the report was shrunk
+                shrunk[is_long] *= 1 - 1e-9
                 steps = grid.to_grid(shrunk)
-            total += steps
+            total += steps.sum(axis=0)
         return total
 
     def add_noise(self, total: Integers | Vector, rng: np.random.Generator) -> Vector:
@@ -96,13 +95,18 @@ class NoisyAverage:
         """Returns the noisy average of the reports, shape (d,)."""
         return self.add_noise(self.total(reports), rng)
 
+    def _clipped(self, reports: Iterable[Vector]) -> Iterator[Vector]:
+        """Yields the reports as the rows of a few arrays, each clipped to the norm ``projection``."""
+        for batch in batched(reports, batch_size(self.dimension), strict=False):
+            rows = np.array([check_update(report, (self.dimension,)) for report in batch])
+            yield clip_rows(rows, self.projection, self.dimension)
+
     @property
     def _grid(self) -> NoiseGrid:
         return NoiseGrid(self.sigma * self.expected_cohort)
 
 
-def _sum_of_squares(steps: Integers, limit: int) -> int:
-    """Returns the sum of the squares of ``steps``. It uses integers that are wide enough for ``limit``."""
-    if limit < LARGEST_SUM:
-        return int(np.dot(steps, steps))
-    return int(np.dot(steps.astype(object), steps.astype(object)))  # Python's integers have no largest value
+def _exceed(steps: Integers, limit: int) -> npt.NDArray[np.bool_]:
+    """Returns whether each row's sum of squares is above ``limit``, in integers that are wide enough for that."""
+    wide = steps if limit < LARGEST_SUM else steps.astype(object)  # Python's integers have no largest value
+    return np.asarray((wide * wide).sum(axis=1) > limit)

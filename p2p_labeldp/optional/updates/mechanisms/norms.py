@@ -24,6 +24,7 @@ Update = npt.NDArray[np.floating[Any]] | npt.NDArray[np.integer[Any]]
 CHUNK = 1 << 15
 """Entries that are processed at once. 256 kB of doubles stay in a core's cache between the passes over them."""
 
+_BATCH_ENTRIES = 1 << 20  # 8 MB of doubles
 _SAFE_LOW = 1e-280
 _SAFE_HIGH = 1e280
 
@@ -49,6 +50,11 @@ class Measured:
             return math.ldexp(self.norm, self.exponent)
         except OverflowError:
             return math.inf
+
+
+def batch_size(dimension: int) -> int:
+    """Returns the number of updates that are processed at once, as the rows of one array."""
+    return max(1, _BATCH_ENTRIES // dimension)
 
 
 def check_update(update: Update, shape: tuple[int, ...]) -> Floats:
@@ -90,10 +96,26 @@ def clip(update: Update, max_radius: float, dimension: int) -> Vector:
     Raises:
         ConfigurationError: The shape is wrong, or an entry is NaN or infinite.
     """
-    measured = euclidean(update, dimension)
-    if measured.radius <= max_radius:
-        return np.asarray(update, dtype=np.float64)
-    return measured.values.astype(np.float64) * (max_radius / measured.norm * (1.0 - 1e-15))  # rounding margin
+    clipped: Vector = clip_rows(check_update(update, (dimension,))[None], max_radius, dimension)[0]
+    return clipped
+
+
+def clip_rows(updates: Update, max_radius: float, dimension: int) -> Vector:
+    """Applies ``clip`` to each row of shape (n, dimension). No digit of a row depends on the other rows."""
+    values = check_update(updates, (-1, dimension)).astype(np.float64)
+    with np.errstate(over="ignore", under="ignore", invalid="ignore"):  # ``euclidean`` handles these cases
+        squares = np.vecdot(values, values)
+    norms = np.sqrt(squares)
+    is_long = norms > max_radius
+    for row in np.flatnonzero(~((squares > _SAFE_LOW) & (squares < _SAFE_HIGH))):
+        measured = euclidean(values[row], dimension)
+        is_long[row] = measured.radius > max_radius
+        if is_long[row]:
+            values[row], norms[row] = measured.values, measured.norm
+    factors = np.ones(len(values))
+    factors[is_long] = max_radius / norms[is_long] * (1.0 - 1e-15)  # rounding margin
+    values *= factors[:, None]
+    return values
 
 
 def maximum(update: Update, dimension: int) -> Measured:

@@ -11,7 +11,7 @@ import math
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.optional.updates.mechanisms.norms import CHUNK, Measured, Vector
+from p2p_labeldp.optional.updates.mechanisms.norms import CHUNK, Measured, Vector, batch_size
 from p2p_labeldp.optional.updates.mechanisms.spherical_cap import Cap
 
 Side = npt.NDArray[np.bool_]
@@ -21,9 +21,6 @@ TAIL = 0.613
 
 On either side, at least half of the proposals are then accepted.
 """
-
-_BLOCK_ENTRIES = 1 << 20
-"""Entries of a block of rows, 8 MB."""
 
 
 def draw_cosines(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vector]:
@@ -126,7 +123,7 @@ def place_rows(units: Vector, along: Vector, across: Vector | None, scale: float
     """Does the same as ``place`` for many unit rows, shape (n, d). A row of zeros gets a uniform direction."""
     out = np.empty_like(units)
     count, dimension = units.shape
-    rows = max(1, _BLOCK_ENTRIES // dimension)
+    rows = batch_size(dimension)
     for start in range(0, count, rows):
         block = slice(start, start + rows)
         u = units[block]

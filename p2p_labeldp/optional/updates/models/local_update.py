@@ -15,7 +15,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from p2p_labeldp.errors import check_integer, check_number
-from p2p_labeldp.optional.updates.mechanisms.norms import Vector, clip
+from p2p_labeldp.optional.updates.mechanisms.norms import Vector, clip, clip_rows
 from p2p_labeldp.optional.updates.models.regression import Features, Labels, Model
 
 
@@ -45,10 +45,22 @@ class LocalUpdate:
         Raises:
             ConfigurationError: An entry of the update is NaN or infinite.
         """
+        return clip(self._unclipped(parameters, features, labels), self.max_radius, self.model.dimension)
+
+    def compute_many(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
+        """Returns the updates of n peers, shape (n, dimension), for features (n, m, d) and a model of ``MODELS``.
+
+        An update that is not finite becomes zeros, which is what a peer sends then: staying away would reveal it.
+        """
+        updates = self._unclipped(parameters, features, labels)
+        updates[~np.isfinite(updates).all(axis=1)] = 0.0
+        return clip_rows(updates, self.max_radius, self.model.dimension)
+
+    def _unclipped(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
         with np.errstate(over="ignore", invalid="ignore"):  # a warning would depend on the data
             total = gradient = self.model.gradient(parameters, features, labels)
             for _ in range(self.steps - 1):
                 parameters = parameters - self.rate * gradient
                 gradient = self.model.gradient(parameters, features, labels)
                 total = total + gradient
-        return clip(total / self.steps, self.max_radius, self.model.dimension)
+        return total / self.steps

@@ -4,6 +4,10 @@ A model has a flat vector of parameters and a gradient of a peer's loss. The int
 differentiable fits. Parameters are sent, clipped and privatised as one vector, whatever the model's layers. ``MODELS``
 names the models that a manifest can contain.
 
+A model of ``MODELS`` also computes the gradients of n peers at once, if the features and the labels have a first axis
+of length n. The parameters can have one too. Each gradient has the same digits as that of a peer alone, because the
+products are taken peer by peer.
+
 - ``LogisticRegression``: two classes, one weight vector and an intercept, d + 1 parameters
 - ``MultinomialRegression``: K classes by softmax, K (d + 1) parameters
 """
@@ -62,8 +66,8 @@ class LogisticRegression:
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
         """Returns the gradient of the mean loss: the mean of (probability of class 1 - label) (x, 1) over rows x."""
         with np.errstate(over="ignore", invalid="ignore"):  # the caller refuses the result before clipping
-            residuals = _sigmoid(features @ parameters[:-1] + parameters[-1]) - labels
-            return np.append(residuals @ features, residuals.sum()) / len(labels)
+            logits = (features @ parameters[..., :-1, None])[..., 0] + parameters[..., -1:]
+            return _mean_gradient((_sigmoid(logits) - labels)[..., None], features)
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:
         """Returns class 1 for rows with a positive logit, otherwise class 0."""
@@ -92,18 +96,23 @@ class MultinomialRegression:
         """Returns the mean of (class probabilities - one-hot label) (x, 1)^T over rows x, flattened class by class."""
         with np.errstate(over="ignore", invalid="ignore"):
             logits = self._logits(parameters, features)
-            residuals = np.exp(logits - logits.max(axis=1, keepdims=True))
-            residuals /= residuals.sum(axis=1, keepdims=True)
-            residuals[np.arange(len(labels)), labels] -= 1.0
-            weights = np.concatenate([residuals.T @ features, residuals.sum(axis=0)[:, None]], axis=1)
-            return np.asarray(weights.ravel() / len(labels))
+            residuals = np.exp(logits - logits.max(axis=-1, keepdims=True))
+            residuals /= residuals.sum(axis=-1, keepdims=True)
+            residuals[*np.indices(labels.shape, sparse=True), labels] -= 1.0
+            return _mean_gradient(residuals, features)
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:
         return np.asarray(self._logits(parameters, features).argmax(axis=1), dtype=np.int64)
 
     def _logits(self, parameters: Vector, features: Features) -> Vector:
-        weights = parameters.reshape(self.classes, self.features + 1)
-        return np.asarray(features @ weights[:, :-1].T + weights[:, -1])
+        weights = parameters.reshape(*parameters.shape[:-1], self.classes, self.features + 1)
+        return np.asarray(features @ weights[..., :-1].mT + weights[..., None, :, -1])
+
+
+def _mean_gradient(residuals: Vector, features: Features) -> Vector:
+    """Returns the mean of residual (x, 1)^T over rows x, flattened. ``residuals`` has a column for each logit."""
+    weights = np.concatenate([residuals.mT @ features, residuals.sum(axis=-2)[..., None]], axis=-1)
+    return np.asarray(weights.reshape(*features.shape[:-2], -1) / features.shape[-2])
 
 
 def _sigmoid(x: Vector) -> Vector:

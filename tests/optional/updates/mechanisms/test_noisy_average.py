@@ -31,13 +31,12 @@ def test_one_report_changes_the_sum_by_at_most_the_projection():
     rng = np.random.default_rng(0)
     for scale in (1e-300, 1.0, 7.0, 1e300):
         for _ in range(50):
-            shrunk = AVERAGE.shrink(scale * rng.standard_normal(3))
+            shrunk = quiet().total([scale * rng.standard_normal(3)])
             assert np.linalg.norm(shrunk) <= 5.0
     assert np.linalg.norm(1e300 * np.array([1.0, 2.0, 2.0]) / 1e300) <= 5.0
-    assert AVERAGE.shrink(np.array([3e300, 0.0, 4e300])) == pytest.approx([3.0, 0.0, 4.0])
+    assert quiet().total([np.array([3e300, 0.0, 4e300])]) == pytest.approx([3.0, 0.0, 4.0])
     report = np.array([3.0, 4.0, 0.0])
-    assert AVERAGE.shrink(report) is not None
-    assert (AVERAGE.shrink(report) == report).all()  # on the sphere: nothing is changed
+    assert (quiet().total([report]) == report).all()  # on the sphere: nothing is changed
 
 
 @pytest.mark.slow
@@ -98,11 +97,17 @@ def test_a_report_whose_norm_was_rounded_down_stays_within_the_norm_on_the_grid(
         norm = math.sqrt(np.dot(report, report))
         average = NoisyAverage(dimension=10_000, projection=norm, expected_cohort=1.0, sigma=1.0)
         limit = (Fraction(norm) / Fraction(step)) ** 2
-        unchecked = NoiseGrid(1.0).to_grid(average.shrink(report))
+        unchecked = NoiseGrid(1.0).to_grid(clip(report, norm, 10_000))
         assert np.dot(unchecked, unchecked) > limit
         steps = average.total([report])
         assert np.dot(steps, steps) <= limit
         assert steps.min() >= multiple - 1
+
+
+def test_each_of_several_reports_is_clipped_by_itself():
+    reports = np.array([[30.0, 40.0, 0.0], [0.0, 0.0, 0.0], [3e300, 0.0, 4e300], [1e-200, 0.0, 0.0], [1.0, 2.0, 2.0]])
+    assert quiet().total(reports) == pytest.approx([7.0, 6.0, 6.0])
+    assert AVERAGE.total(reports).tolist() == sum(AVERAGE.total([report]) for report in reports).tolist()
 
 
 def test_noise_too_small_for_exact_sums_is_refused():

@@ -7,7 +7,7 @@ import pytest
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.updates.models.local_update import LocalUpdate
-from p2p_labeldp.optional.updates.models.regression import LogisticRegression, MultinomialRegression
+from p2p_labeldp.optional.updates.models.regression import LogisticRegression, MultinomialRegression, build
 
 MODEL = LogisticRegression(features=2)
 ROWS, LABELS = np.array([[1.0, -2.0], [0.5, 0.5]]), np.array([1, 0])
@@ -54,6 +54,25 @@ def test_a_nan_update_is_refused_before_it_is_clipped(value):
         LocalUpdate(model=Broken(features=2), max_radius=1.0).compute(START, ROWS, LABELS)
     norm = np.linalg.norm([math.nan, 1.0, 1.0])
     assert not norm > 1.0  # clipping by this comparison would let it pass as it is
+
+
+@pytest.mark.parametrize("steps", [1, 3])
+@pytest.mark.parametrize("classes", [2, 9])
+def test_peers_computed_together_have_the_digits_of_peers_alone(classes, steps):
+    rng = np.random.default_rng(0)
+    model = build("logistic_regression", features=37, classes=classes)
+    update = LocalUpdate(model=model, max_radius=3.0, steps=steps)
+    start, rows, labels = rng.normal(size=model.dimension), rng.normal(size=(50, 1, 37)), rng.integers(2, size=(50, 1))
+    alone = [update.compute(start, x, y).tolist() for x, y in zip(rows, labels, strict=True)]
+    assert update.compute_many(start, rows, labels).tolist() == alone
+
+
+def test_among_many_updates_only_the_one_that_overflows_becomes_zeros():
+    update = LocalUpdate(model=MultinomialRegression(features=1, classes=2), max_radius=1.0)
+    crafted = np.array([1e308, 0.0, 0.0, 0.0])
+    finite, overflowed = update.compute_many(crafted, np.array([[[-100.0]], [[100.0]]]), np.zeros((2, 1), dtype=int))
+    assert np.linalg.norm(finite) == pytest.approx(1.0)
+    assert not overflowed.any()
 
 
 def test_an_update_that_overflows_is_refused():
