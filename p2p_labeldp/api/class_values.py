@@ -65,7 +65,8 @@ def distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], npt.NDArray[np.i
     if has_missing_object or (array != array).any():
         raise ConfigurationError("a value is missing; leave out the rows without one", field=name)
     try:
-        return np.unique(array, return_inverse=True)
+        different = np.unique(array)  # its own inverse would sort all rows, although few values differ
+        return different, np.searchsorted(different, array)
     except TypeError as exc:
         raise ConfigurationError("numbers and texts are mixed; make all values numbers or texts", field=name) from exc
 

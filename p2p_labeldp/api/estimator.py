@@ -203,7 +203,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             X: Public features, shape (n, d), finite numbers. With ``groups`` and an ``estimator``, they can be anything
                 that the estimator reads, such as texts or a sparse matrix.
             y: Private labels, shape (n,).
-            groups: Public cluster of each row, shape (n,). Default: clusters of the features.
+            groups: Public cluster of each row, shape (n,). Default: as in ``release_labels``.
             peers: Ids of the labels' owners, shape (n,). With ids, each label is charged only for the fits that use it.
 
         Raises:

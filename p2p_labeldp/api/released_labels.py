@@ -29,6 +29,7 @@ from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
 from p2p_labeldp.api.frames import check_row_order
 from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.config.clusters import beside_groups
 from p2p_labeldp.config.conflicts import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
@@ -68,7 +69,8 @@ class ReleasedLabels:
         y: Released labels, shape (n,), in the dtype of the true ones. Each is the flipped label of some member of the
             row's cluster, possibly its own.
         classes: The label space, in the same dtype.
-        cluster: Public cluster of each row, shape (n,).
+        cluster: Public cluster of each row, shape (n,). ``uniform_rr`` and ``masked_feature_sums`` use none, so it is 0
+            for all rows unless you gave ``groups``, ``clusters``, ``cluster_size`` or ``minimum_size``.
         flip_probability: Probability that a label was flipped, for each row's cluster, shape (n,). NaN for mechanisms
             without such a number.
         release: Parameters of the mechanism, from which an accountant computes epsilon.
@@ -208,7 +210,8 @@ def release_labels(
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         keep: Columns that may be public whatever they reveal, by their names or positions. ``*`` matches any
             characters. ``"several rows"`` accepts that a person has several rows, which epsilon protects one by one.
-        groups: Public cluster of each row, shape (n,). Default: clusters of the features.
+        groups: Public cluster of each row, shape (n,), in place of ``clusters`` or ``cluster_size``. Default: clusters
+            of the features, if the mechanism uses any.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer rows are merged. Default: 20, or ``cluster_size`` if that is smaller.
@@ -274,15 +277,18 @@ def release_labels(
             size=cluster_size,
             minimum_size=minimum_size,
             seed=seed,
+            are_used=kind.uses_clusters,
         )
     else:
+        for name, value in (("clusters", clusters), ("cluster_size", cluster_size)):
+            if value is not None:
+                raise beside_groups(value, field=name, groups_name="groups")
         group_names, cluster = class_values.distinct(groups, "groups")
         _one_each("groups", cluster, labels.size)
         if seed is None and minimum_size is not None:
             least = check_integer(minimum_size, "minimum_size", least=2)
             check_given_minimum(np.bincount(cluster), least, field="minimum_size")
-        reason = "beside groups, which are the clusters; leave it out"
-        warn_of_unused(reason, clusters=clusters, cluster_size=cluster_size, minimum_size=minimum_size)
+        warn_of_unused("beside groups, which are the clusters; leave it out", minimum_size=minimum_size)
         check_row_order(groups, X, "groups")
     if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
         warn_of_unused(

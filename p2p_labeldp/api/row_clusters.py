@@ -32,8 +32,13 @@ def form(
     size: int | None,
     minimum_size: int | None,
     seed: int | None,
+    are_used: bool,
 ) -> Ids:
-    """Returns the cluster of each row. ``count``, ``size`` and ``minimum_size`` are None unless they were given."""
+    """Returns the cluster of each row. ``count``, ``size`` and ``minimum_size`` are None unless they were given.
+
+    If none was given, clusters are fitted only if they ``are_used`` by the mechanism, and otherwise all rows are one.
+    A caller who gives one can want the clusters for something else, such as the folds of a validation.
+    """
     no_labels = np.empty(0, dtype=np.uint8)
     split = Split(
         train_features=features,
@@ -47,6 +52,8 @@ def form(
     if size is not None:
         check_minimum(check_integer(size, "cluster_size", least=2), minimum_size or 0)
     clusters = Clusters(size=size, minimum_size=_minimum_size(minimum_size, size, len(features)))
+    if not are_used and count is None and size is None and minimum_size is None:
+        return np.zeros(len(features), dtype=np.int64)
     config = Config(data=Data(name=split.name), clusters=clusters, mechanism=mechanism)
     if size is None:
         count = default_count.suggested(config, split, engine=_ENGINE) if count is None else count

@@ -95,7 +95,8 @@ def play(
         )
     sizes = _cluster_sizes(cluster_ids, len(flip_probabilities))
     words = randomness.bulk_label_words(seed, 0, len(true_labels), round_number)
-    by_cluster = np.argsort(cluster_ids, kind="stable")  # stable: members stay sorted by ordinal
+    narrow_ids = cluster_ids.astype(np.min_scalar_type(len(sizes)))  # NumPy sorts up to 16 bits in linear time
+    by_cluster = np.argsort(narrow_ids, kind="stable")  # stable: members stay sorted by ordinal
     flipped = np.empty(len(true_labels), dtype=np.uint8)
     selected = np.empty(len(true_labels), dtype=np.int64)
     end = 0

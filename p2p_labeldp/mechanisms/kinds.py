@@ -49,6 +49,7 @@ class Kind:
         by_peers: Whether peers can run it. Otherwise it needs the population engine.
         masked: Whether peers add up noise shares under masks. Colluding members may then be malicious.
         uses_epsilon: Whether the target epsilon decides its noise. A user's variant can have a noise of its own.
+        uses_clusters: Whether the clusters affect what it releases, or its guarantee.
         order: Position in a comparison. Mechanisms without a trusted party come first.
     """
 
@@ -68,6 +69,7 @@ class Kind:
     masked: bool = False
     order: int = 65
     uses_epsilon: bool = True
+    uses_clusters: bool = True
 
     @property
     def claim(self) -> str | None:

@@ -104,4 +104,5 @@ KIND = Kind(
     fits="at most 5 % of the peers help the learner and none sends false sums; it is for simulations only",
     masked=True,
     order=25,
+    uses_clusters=False,
 )

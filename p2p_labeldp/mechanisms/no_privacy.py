@@ -50,4 +50,5 @@ KIND = Kind(
     method_code="unchanged",
     explanation="The labels were used unchanged. There is no protection.",
     order=90,
+    uses_clusters=False,
 )

@@ -118,4 +118,5 @@ KIND = Kind(
     " model on the result.",
     fits="epsilon must hold whatever all others do; it is for simulations only",
     order=40,
+    uses_clusters=False,
 )

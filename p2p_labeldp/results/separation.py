@@ -74,7 +74,7 @@ def _sums_of_squares(features: Floats, clusters: npt.NDArray[np.integer]) -> tup
     sizes = np.bincount(clusters)
     sums = np.zeros((len(sizes), width))
     squares = np.zeros(width)
-    order = np.argsort(clusters)
+    order = np.argsort(clusters.astype(np.min_scalar_type(len(sizes))), kind="stable")  # linear for up to 16 bits
     block_rows = max(_CELLS_PER_BLOCK // width, 1)
     for start in range(0, rows, block_rows):
         chosen = order[start : start + block_rows]

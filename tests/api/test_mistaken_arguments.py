@@ -60,7 +60,7 @@ def said(call):
         ("compare", {"data": "iris", "classes": ["a", "b"], "trials": 2}, ["classes"]),
         ("measure", {**OWN, "sizes": 8, "engine": "virtual", "peers": 16, "steps": 20_000}, ["steps"]),
         ("release_labels", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),
-        ("release_labels", {**OWN, "groups": GROUPS, "clusters": 7, "minimum_size": 20}, ["clusters", "minimum_size"]),
+        ("release_labels", {**OWN, "groups": GROUPS, "minimum_size": 20}, ["minimum_size"]),
         ("release_labels", {**OWN, "groups": GROUPS}, []),
         ("audit", {**QUICK, "trials": 500, "cluster_size": 4, "clock": "real"}, ["clock"]),
         ("audit", {**QUICK, "trials": 500, "cluster_size": 4, "on_round": print}, ["on_round"]),
@@ -78,6 +78,16 @@ def test_an_argument_without_effect_is_named(function, arguments, names):
 def test_other_data_beside_the_callers_rows_are_refused(function, key, value):
     with pytest.raises(ConfigurationError, match=f"^settings: {key} given, but X has the data"):
         getattr(package, function)(**OWN, settings={key: value})
+
+
+@pytest.mark.parametrize("name", ["clusters", "cluster_size"])
+def test_a_number_or_size_of_clusters_beside_groups_is_refused(name):
+    refusal = f"^{name}: 7 given together with groups, but the groups are the clusters"
+    for function in (package.release_labels, package.simulate):
+        with pytest.raises(ConfigurationError, match=refusal):
+            function(**OWN, groups=GROUPS, **{name: 7})
+    with pytest.raises(ConfigurationError, match=refusal):
+        LabelDPClassifier(**{name: 7}).fit(X, Y, groups=GROUPS)
 
 
 def test_the_classifier_names_only_parameters_that_differ_from_their_defaults():

@@ -23,7 +23,7 @@ LABELS = RANDOM.integers(6, size=200)
         (2, {"adversary": "malicious", "cluster_size": 30}),
         (2, {"adversary": "malicious", "clusters": 3, "tolerated_loss": 0.25}),
         (2, {"mechanism": "masked_counts"}),
-        (3, {"mechanism": "uniform_rr"}),
+        (3, {"mechanism": "uniform_rr", "clusters": 3}),
     ],
     ids=str,
 )
@@ -38,6 +38,16 @@ def test_the_same_arguments_give_the_same_release(classes, arguments):
     if "mechanism" not in arguments:
         assert released.flip_probability.tolist() == [reports.flips[cluster] for cluster in reports.clusters]
     assert released.y.tolist() == reports.labels.tolist()
+
+
+@pytest.mark.parametrize("mechanism", ["uniform_rr", "masked_feature_sums"])
+def test_a_mechanism_that_uses_no_clusters_gets_only_those_that_were_asked_for(mechanism):
+    plain = release_labels(X, LABELS % 2, seed=3, mechanism=mechanism)
+    assert not plain.cluster.any()
+    for asked in ({"clusters": 3}, {"cluster_size": 30}, {"minimum_size": 25}, {"groups": X[:, 0] > 0}):
+        clustered = release_labels(X, LABELS % 2, seed=3, mechanism=mechanism, **asked)
+        assert clustered.cluster.any()
+        assert (clustered.y.tolist(), clustered.release) == (plain.y.tolist(), plain.release)
 
 
 def test_a_malicious_learner_does_not_shrink_the_clusters_because_that_would_raise_delta():
