@@ -28,6 +28,8 @@ POINTS = 300_000
 """A result has up to twice as many points, unless ``_ADDED_VARIANCE`` needs more."""
 _ADDED_VARIANCE = 5e-4
 """Fraction by which a coarser grid may raise the variance of the loss. Epsilon rises by about as much, or less."""
+_FEW_POINTS = 1000
+"""Largest number of sums that dp-accounting adds up one by one, which has other rounding errors than a convolution."""
 _BLOCK = 1000
 """Number of copies that are composed at once if all are too many. Their sum can then get a coarser grid."""
 
@@ -51,6 +53,14 @@ def repeated(losses: PrivacyLossDistribution, times: int) -> PrivacyLossDistribu
     return symmetric(_coarsened(masses, interval).self_compose(times))
 
 
+def repeated_on_own_grid(losses: PrivacyLossDistribution, times: int) -> PrivacyLossDistribution:
+    """Like ``repeated``, but with the grid of ``losses`` and the digits that dp-accounting alone would give."""
+    masses = _masses(losses)
+    if masses.size ** min(times, _FEW_POINTS) <= _FEW_POINTS:
+        losses = _from_points(masses, masses._discretization)
+    return losses.self_compose(times)
+
+
 def composed(first: PrivacyLossDistribution, second: PrivacyLossDistribution) -> PrivacyLossDistribution:
     """Returns a distribution that dominates two independent symmetric ones together."""
     both = _masses(first), _masses(second)
@@ -68,14 +78,8 @@ def epsilon(losses: PrivacyLossDistribution, delta: float) -> float:
 
 def refined(losses: PrivacyLossDistribution, interval: float) -> PrivacyLossDistribution:
     """Returns the same distribution on the finer grid from which it came. It stores only the points that it had."""
-    from dp_accounting.pld.pld_pmf import SparsePLDPmf
-
     masses = _masses(losses)
-    factor = round(masses._discretization / interval)
-    if factor == 1:
-        return losses
-    points = {(masses._lower_loss + place) * factor: mass for place, mass in enumerate(masses._probs.tolist())}
-    return symmetric(SparsePLDPmf(points, interval, masses._infinity_mass, pessimistic_estimate=True))
+    return losses if masses._discretization == interval else _from_points(masses, interval)
 
 
 def symmetric(masses: DensePLDPmf) -> PrivacyLossDistribution:
@@ -88,6 +92,15 @@ def symmetric(masses: DensePLDPmf) -> PrivacyLossDistribution:
 def _masses(losses: PrivacyLossDistribution) -> DensePLDPmf:
     assert losses._symmetric
     return losses._pmf_remove.to_dense_pmf()
+
+
+def _from_points(masses: DensePLDPmf, interval: float) -> PrivacyLossDistribution:
+    """Returns the distribution in the library's sparse form, on a grid whose spacing divides that of ``masses``."""
+    from dp_accounting.pld.pld_pmf import SparsePLDPmf
+
+    factor = round(masses._discretization / interval)
+    points = {(masses._lower_loss + place) * factor: mass for place, mass in enumerate(masses._probs.tolist())}
+    return symmetric(SparsePLDPmf(points, interval, masses._infinity_mass, pessimistic_estimate=True))
 
 
 def _moments(masses: DensePLDPmf) -> tuple[float, float]:

@@ -91,4 +91,5 @@ def _without_sampling(losses: Reals, sampling: float) -> Reals:
     scaled = losses + np.log(1 / sampling)
     with np.errstate(divide="ignore"):
         plain = scaled + np.log1p(-np.exp(np.minimum(np.log(1 / sampling - 1) - scaled, 0.0)))
-    return np.where(losses == 0, np.log(1 / sampling + (1 - 1 / sampling)), plain)  # 0, as the library rounds it
+        at_zero = np.log(1 / sampling + (1 - 1 / sampling))  # 0, as the library rounds it
+    return np.where(losses == 0, at_zero, plain)

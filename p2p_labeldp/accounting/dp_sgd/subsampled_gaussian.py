@@ -88,8 +88,8 @@ class SubsampledGaussian:
         changes = _CHANGES[relation]
         if self.sampling_probability == 1:  # adding an example then has the same losses as removing one
             changes = changes[:1]
-        steps = (self._step(change, self._interval) for change in changes)
-        return max(float(step.self_compose(self.steps).get_epsilon_for_delta(remaining_delta)) for step in steps)
+        totals = (loss_grid.repeated_on_own_grid(self._step(change, self._interval), self.steps) for change in changes)
+        return max(float(total.get_epsilon_for_delta(remaining_delta)) for total in totals)
 
     def losses(self, finest: float | None = None) -> PrivacyLossDistribution:
         """Returns a privacy loss distribution that dominates all steps, for a replaced example.

@@ -3,6 +3,7 @@
 import pytest
 
 from p2p_labeldp.accounting.dp_sgd import step_losses
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import CONVOLUTION_ERROR, SubsampledGaussian
 
 pytestmark = pytest.mark.medium
 
@@ -22,3 +23,13 @@ def test_the_masses_are_those_of_the_library(noise, sampling, change):
     assert ours._lower_loss == theirs._lower_loss
     assert ours._probs == pytest.approx(theirs._probs, rel=1e-9, abs=1e-13)
     assert ours._infinity_mass == pytest.approx(theirs._infinity_mass, rel=1e-6, abs=0)
+
+
+@pytest.mark.parametrize(("noise", "steps"), [(30.0, 1), (5.0, 40)])
+def test_a_signed_epsilon_is_that_of_the_library(noise, steps):
+    from dp_accounting.pld.privacy_loss_distribution import from_gaussian_mechanism
+
+    training = SubsampledGaussian(noise_multiplier=noise, sampling_probability=0.01, steps=steps)
+    step = from_gaussian_mechanism(noise, sampling_prob=0.01, value_discretization_interval=training._interval)
+    theirs = step.self_compose(steps).get_epsilon_for_delta(1e-11 - CONVOLUTION_ERROR * steps)
+    assert training.pld_epsilon(1e-11, relation="add_or_remove") == pytest.approx(theirs, rel=1e-7)
