@@ -89,6 +89,11 @@ def symmetric(masses: DensePLDPmf) -> PrivacyLossDistribution:
     return PrivacyLossDistribution(masses)
 
 
+def bytes_of(losses: PrivacyLossDistribution) -> int:
+    """Returns the memory of a symmetric distribution's masses, for a cache."""
+    return 8 * int(losses._pmf_remove.size)
+
+
 def _masses(losses: PrivacyLossDistribution) -> DensePLDPmf:
     assert losses._symmetric
     return losses._pmf_remove.to_dense_pmf()

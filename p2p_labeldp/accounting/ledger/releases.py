@@ -12,13 +12,13 @@ from __future__ import annotations
 
 import math
 from dataclasses import replace
-from functools import lru_cache
 from typing import TYPE_CHECKING, Self
 
 import msgspec
 import numpy as np
 
 from p2p_labeldp.accounting import gaussian_shares
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.distributions.binomial import likely_range, pmf
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
@@ -324,6 +324,6 @@ class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
         return PureRelease(mechanism="updates", level=self.report_epsilon, times=self.reports)
 
 
-@lru_cache(maxsize=16)
+@array_cache(megabytes=50, size_of=loss_grid.bytes_of)
 def _noisy_steps(mechanism: SubsampledGaussian, finest: float | None) -> PrivacyLossDistribution:
     return mechanism.losses(finest)

@@ -13,6 +13,7 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache, reduce
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.accounting.array_cache import array_cache
 from p2p_labeldp.accounting.dp_sgd import loss_grid
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ledger.releases import Release
@@ -72,7 +73,7 @@ def exported(releases: Counts, view: str) -> PrivacyLossDistribution:
     return loss_grid.refined(losses(releases, view), privacy_profile.INTERVAL)
 
 
-@lru_cache(maxsize=64)
+@array_cache(megabytes=50, size_of=loss_grid.bytes_of)
 def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
     distributions = []
     for release, times in releases:
@@ -89,7 +90,7 @@ def _cached_epsilon(release: Release, view: str, delta: float) -> float:
     return release.epsilon(view, delta)
 
 
-@lru_cache(maxsize=16)
+@array_cache(megabytes=50, size_of=loss_grid.bytes_of)
 def _cached_loss_distribution(release: Release, view: str) -> PrivacyLossDistribution:
     """Keeps a release's distribution, because a roster's takes seconds, and each further release needs it again."""
     return release.losses(view)
