@@ -14,7 +14,7 @@ from support.features import needs
 ROOT = Path(__file__).parents[2]
 SCRIPTS = sorted([*ROOT.glob("simulations/*.py"), *ROOT.glob("benchmarks/*.py")])
 MEASURING = [one.stem for one in SCRIPTS if "\nimport resource\n" in one.read_text(encoding="utf-8")]
-SHARED = sorted(ROOT.glob("simulations/lib/*.py"))
+SHARED = sorted([*ROOT.glob("simulations/lib/*.py"), *ROOT.glob("benchmarks/speed_parts/*.py")])
 
 
 def missing_names(source):
