@@ -38,7 +38,7 @@ def cases(rows: tuple[int, int]) -> Iterator[Case]:
     yield on_table("`view`", "view {run} --as learner", _imports("typer, json"))
     sweep = f"sweep {_TABLE} --vary epsilon=0.5,1,2 --trials 2 --out {_OUT}"
     yield on_table("`sweep`, 6 runs and a figure", sweep, _floor("runs({table}, trials=2, models=3)"))
-    yield on_table("`compare`, 2 trials", f"compare {_TABLE} --trials 2", _floor("runs({table}, trials=2, models=5)"))
+    yield on_table("`compare`, 2 trials", f"compare {_TABLE} --trials 2", _floor("runs({table}, trials=2, models=7)"))
     federate = f"federate {_TABLE} --engine population --set data.test_share=0.2 --set updates.rounds=20"
     yield on_table("`federate`, 20 rounds", federate, _floor("federate({table}, 20)"))
     measure = _floor(f"measure({{table}}, {_DEFAULT_SIZES}, {_DEFAULT_TRIALS}, {_DEFAULT_STEPS})")
@@ -91,7 +91,9 @@ def _peer(_: int) -> Used:
     Path("peer.json").write_text(json.dumps({"features": [1.0, 2.0], "label": "yes"}), encoding="utf-8")
     with socket.create_server(("127.0.0.1", 0)) as listening:
         listening.settimeout(60)
-        words = "-m p2p_labeldp peer peer.json --key peer.key --classes no,yes --listen 127.0.0.1:0 --learner"
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            own = f"127.0.0.1:{free.getsockname()[1]}"
+        words = f"-m p2p_labeldp peer peer.json --key peer.key --classes no,yes --listen {own} --learner"
         address = f"{learner}@127.0.0.1:{listening.getsockname()[1]}"
         return of_python(*words.split(), address, until=listening.accept)
 

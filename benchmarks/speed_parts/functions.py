@@ -87,7 +87,7 @@ def _of_series(rows: tuple[int, int]) -> Iterator[Case]:
     yield case(
         "`compare`, 2 trials",
         lambda table: package.compare(*_split(table), trials=2, seed=0),
-        partial(floors.runs, trials=2, models=5),
+        partial(floors.runs, trials=2, models=7),
     )
     yield case(
         "`measure`, 2 sizes, no estimate",

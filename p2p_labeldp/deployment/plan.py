@@ -191,19 +191,20 @@ def _assign_clusters(prepared: PreparedRun, examples: Sequence[ShardContent]) ->
     return list(map(int, copies.dealt(clustering, originals, seed=None)))
 
 
-def _keys_for(prepared: PreparedRun, clusters: Sequence[int]) -> list[str]:
-    """Draws a key for each peer, whose id names the copy that the peer has been dealt. So the copies are even."""
+def _keys_for(prepared: PreparedRun, clusters: Sequence[int]) -> list[tuple[str, bytes]]:
+    """Returns a new key and its id for each peer. The id names the peer's copy, so that the copies are even."""
     original_of = copies.originals(Clustering.from_payload(prepared.parameters.clustering)).tolist()
     copies_of: defaultdict[int, list[int]] = defaultdict(list)
     for cluster, original in enumerate(original_of):
         copies_of[original].append(cluster)
 
-    spare_keys: defaultdict[int, list[str]] = defaultdict(list)  # by the copy that they name
+    spare_keys: defaultdict[int, list[tuple[str, bytes]]] = defaultdict(list)  # by the copy that they name
     keys = []
     for cluster in clusters:
         while not spare_keys[cluster]:
             key = secure().to_hex()
-            spare_keys[copies.for_peer(copies_of[original_of[cluster]], id_of(key))].append(key)
+            peer_id = id_of(key)
+            spare_keys[copies.for_peer(copies_of[original_of[cluster]], peer_id)].append((key, peer_id))
         keys.append(spare_keys[cluster].pop())
     return keys
 
@@ -237,14 +238,15 @@ def _deal_to_shards(
     limits: ShardLimits,
 ) -> tuple[tuple[Shard, ...], bytes]:
     """Returns the shards with each peer's key, address and first contacts, and the id of the key that enrolled them."""
-    keys = _keys_for(prepared, clusters)
+    keys, ids = zip(*_keys_for(prepared, clusters), strict=True)
     # The peers are dealt to the shards in turn, one cluster after the other. So each shard gets the same number of a
     # cluster's members, up to one. No cluster depends on a label, and the order within a cluster stays random.
     dealt = sorted(range(len(clusters)), key=clusters.__getitem__)
     addresses = {
-        i: Address(id_of(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
+        i: Address(ids[i], hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
         for turn, i in enumerate(dealt)
     }
+    written = {i: str(address) for i, address in addresses.items()}
     office = Keys(secure().identity())
     peers_by_shard = [dealt[shard :: len(hosts)] for shard in range(len(hosts))]
     neighbours = prepared.local_round.neighbours
@@ -253,7 +255,7 @@ def _deal_to_shards(
         neighbours = through_seeds(peers_by_shard, degree=topology.degree, rng=random.SystemRandom())
 
     def member(i: int) -> ShardPeer:
-        contacts = [str(addresses[j]) for j in neighbours[i]]
+        contacts = [written[j] for j in neighbours[i]]
         enrolment = admission.enrol(addresses[i].peer_id, office).hex()
         return ShardPeer(
             key=keys[i], port=addresses[i].port, example=examples[i], contacts=contacts, enrolment=enrolment

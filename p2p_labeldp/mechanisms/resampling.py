@@ -41,11 +41,14 @@ def mate_indices(words: Words, sizes: int | npt.NDArray[np.integer[Any]]) -> Wor
         sizes: Cluster size: one for all peers, or one for each.
     """
     # NumPy has no integers of 128 bits, so each half of a word is multiplied separately.
+    # All steps but two work in place, because a new array can cost more than the arithmetic.
     factors = np.asarray(sizes).astype(np.uint64)
     half_bits = np.uint64(32)
-    low_products = (words & np.uint64(0xFFFFFFFF)) * factors  # below 2^64, since size < 2^32
-    low_products >>= half_bits  # in place, because a new array can cost more than the arithmetic
-    indices: Words = (words >> half_bits) * factors
+    low_products = words & np.uint64(0xFFFFFFFF)
+    low_products *= factors  # below 2^64, since size < 2^32
+    low_products >>= half_bits
+    indices: Words = words >> half_bits
+    indices *= factors
     indices += low_products
     indices >>= half_bits
     return indices

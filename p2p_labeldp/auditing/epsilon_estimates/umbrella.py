@@ -18,6 +18,7 @@ score of ``pools`` then takes the place of the number of reports with one label.
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
+from itertools import batched
 from typing import Any
 
 import numpy as np
@@ -40,6 +41,7 @@ _GROUPS = 32  # independent groups of chains; their spread gives the standard er
 _BURN_IN = 800  # steps of each chain before the final run; 100 made epsilon 2 % too small
 _PILOT = (200, 100, 50, 25, 6)  # each stage has this fraction of the steps, and reaches further into both tails
 _CLEARLY = 5  # standard errors
+_BATCH = 64  # steps of each chain whose states are added up together
 
 
 def check_steps(steps: int) -> int:
@@ -190,20 +192,29 @@ class _Chains:
         rows = len(self.rows)
         # Where each chain's part of the weights begins, for both data sets. Flat indices are several times faster.
         first_cells = np.ravel_multi_index((self.rows % _GROUPS, np.arange(2)[:, None], 0, 0), weights.shape)
-        for step in range(-(-steps // rows)):
-            self._progress(f"{stage}, {100 * step * rows // steps} %")
-            self._tape.redraw(0.5 / math.log(max(self.size, 2)))
-            victims = self._victims[self._rng.integers(len(self._victims), size=rows)]
-            proposed = self._observe(victims if step % 4 else self._state[4])
-            old_boost = boost[self._state[:2]].sum(0)
-            new_boost = boost[proposed[:2]].sum(0)
-            states = np.array([self._state, proposed])  # rejected proposals count too (waste recycling)
-            cells = first_cells + states[:, 2:4] * (self.size + 1) + states[:, :2]
-            np.add.at(weights.ravel(), cells.ravel(), np.concatenate([1 / (old_boost + new_boost)] * 4))
-            rejected = self._rng.random(rows) * old_boost > new_boost
-            self._tape.undo(rejected)
-            self._state = np.where(rejected, self._state, proposed)
+        for batch in batched(range(-(-steps // rows)), _BATCH, strict=False):
+            states = np.empty((len(batch), 2, *self._state.shape), dtype=np.int64)
+            boosts = np.empty((len(batch), rows))
+            for place, step in enumerate(batch):
+                self._progress(f"{stage}, {100 * step * rows // steps} %")
+                states[place, 0] = self._state  # it counts beside the proposal, whichever is kept (waste recycling)
+                states[place, 1], boosts[place] = self._step(boost, keeps_victims=step % 4 == 0)
+            cells = first_cells + states[:, :, 2:4] * (self.size + 1) + states[:, :, :2]
+            np.add.at(weights.ravel(), cells.ravel(), np.tile(1 / boosts, 4).ravel())
         return np.asarray(weights / weights[:, 0].sum() * _GROUPS)
+
+    def _step(self, boost: Reals, *, keeps_victims: bool) -> tuple[Array, Reals]:
+        """Moves each chain once. Returns the proposed states, and their boosts added to those of the earlier ones."""
+        rows = len(self.rows)
+        self._tape.redraw(0.5 / math.log(max(self.size, 2)))
+        victims = self._victims[self._rng.integers(len(self._victims), size=rows)]
+        proposed = self._observe(self._state[4] if keeps_victims else victims)
+        old_boost = boost[self._state[0]] + boost[self._state[1]]
+        new_boost = boost[proposed[0]] + boost[proposed[1]]
+        rejected = self._rng.random(rows) * old_boost > new_boost
+        self._tape.undo(rejected)
+        self._state = np.where(rejected, self._state, proposed)
+        return proposed, old_boost + new_boost
 
     def _observe(self, victims: Array) -> Array:
         """Returns five rows: the count on each data set, the victim's own report on each, and the victim."""
