@@ -243,8 +243,7 @@ def _deal_to_shards(
     # cluster's members, up to one. No cluster depends on a label, and the order within a cluster stays random.
     dealt = sorted(range(len(clusters)), key=clusters.__getitem__)
     addresses = {
-        i: Address(ids[i], hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
-        for turn, i in enumerate(dealt)
+        i: Address(ids[i], hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts)) for turn, i in enumerate(dealt)
     }
     written = {i: str(address) for i, address in addresses.items()}
     office = Keys(secure().identity())
