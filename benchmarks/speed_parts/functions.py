@@ -134,6 +134,7 @@ def _of_accounting() -> Iterator[Case]:
     def dp_sgd(steps: int) -> float:
         spent = Accountant()
         spent.dp_sgd(noise_multiplier=_LITTLE_NOISE, sampling_probability=_SAMPLING, steps=steps)
+        spent.labels(cluster_size=30, epsilon=1.0, adversary="malicious")  # a sum needs the whole distribution
         return spent.epsilon(1e-5)
 
     def twenty_sizes(largest: int) -> range:
@@ -155,7 +156,9 @@ def _of_accounting() -> Iterator[Case]:
     yield case(f"`Accountant`, {_RELEASES} releases", add_up, composed, sizes=(30, 300))
     yield case("`Accountant`, 10 classes", partial(add_up, classes=10), composed, sizes=(30, 300))
     floor = partial(floors.dp_sgd, _LITTLE_NOISE, _SAMPLING)
-    yield case(f"`Accountant`, DP-SGD, noise {_LITTLE_NOISE}", dp_sgd, floor, sizes=(100, 1000), unit="steps")
+    yield case(
+        f"`Accountant`, labels and DP-SGD at noise {_LITTLE_NOISE}", dp_sgd, floor, sizes=(100, 1000), unit="steps"
+    )
 
 
 class _Hello(Message, tag=True):
