@@ -43,6 +43,7 @@ _LAST_CELL_PROBABILITY = 1e-11  # the largest n with this probability together s
 _MAX_DRAWS_PER_MEMBER = 32  # with more selections for each member, N is beyond the tables, and counts as unlimited
 _SUBTRACTION_ERROR = 1e-15  # absolute error of a difference of two probabilities
 _STEP_ERROR = 2e-13  # relative error that ``_binomials`` can add with each further count of a window
+_TINY = 1e-300  # replaces a divisor of 0, where no step in that direction is possible
 _OMITTED_MASS = 9 * TAIL  # both tails of n, j and N, the improbable sums of bits under U and V, and the smallest terms
 
 
@@ -171,8 +172,8 @@ def _draw_probabilities(cells: _FairBitCells, selections: int | None, selectable
     fractions = (cells.high[:tabulated] + 1) / selectable
     start, probabilities = _binomials(np.full(tabulated, selections), fractions)
     places = _places_of_draws(cells.low)
-    draws = np.minimum(start[:, None] + np.arange(probabilities.shape[1]), places.shape[1] - 1)
-    place = np.take_along_axis(places, draws, axis=1)
+    draws = (start[:, None] + np.arange(probabilities.shape[1])).clip(0, places.shape[1] - 1)
+    place = places.take(draws + np.arange(0, places.size, places.shape[1])[:, None])
     return table + np.bincount(place.ravel(), probabilities.ravel(), table.size).reshape(table.shape)
 
 
@@ -222,20 +223,20 @@ def _binomials(trials: Ints, fractions: Floats) -> tuple[Ints, Floats]:
     """Returns the distributions Bin(trials, fraction) without their tails: the first count and the row of each.
 
     The rows are built from the ratios of neighbouring probabilities, so the number of trials costs neither time nor
-    digits. Each is scaled to a sum of 1, which can only raise its probabilities, and then by an allowance for rounding.
+    digits. They begin at the most likely count and go outward, so no product overflows. These counts share a column,
+    which can make a first count negative. Each row is scaled to a sum of 1, which can only raise its probabilities, and
+    then by an allowance for rounding.
     """
-    mean = trials * fractions
-    margin = half_width(float((mean * (1 - fractions)).max()), TAIL)
-    start = np.where(fractions < 1, np.maximum(0, np.floor(mean - margin)), trials).astype(np.int64)
-    steps = np.arange((np.minimum(trials, np.ceil(mean + margin)) - start).max())
-    rows = np.ones((trials.size, steps.size + 1))  # first the ratios, then their logarithms, then the probabilities
-    ratios = np.maximum((trials - start).astype(np.float64)[:, None] - steps, 0.0, out=rows[:, 1:])
-    ratios /= (start + 1.0)[:, None] + steps
-    ratios *= (fractions / np.where(fractions < 1, 1 - fractions, 1.0))[:, None]
-    possible = rows > 0  # a count above the number of trials is not; the logarithm of 0 would be slow
-    np.cumsum(np.log(rows, out=rows, where=possible), axis=1, out=rows)
-    rows -= rows.max(axis=1, keepdims=True)
-    np.exp(rows, out=rows)
-    rows *= possible
+    margin = math.ceil(half_width(float((trials * fractions * (1 - fractions)).max()), TAIL)) + 1
+    mode = np.minimum(np.floor((trials + 1) * fractions), trials)
+    rest = trials - mode
+    down, up = (np.arange(1.0, min(margin, side.max()) + 1) for side in (mode, rest))
+    hit, miss = fractions[:, None], 1 - fractions[:, None]
+    rows = np.ones((trials.size, down.size + 1 + up.size))
+    for out, steps, left, passed, odds in (
+        (rows[:, : down.size][:, ::-1], down, mode, rest, miss / np.maximum(hit, _TINY)),
+        (rows[:, down.size + 1 :], up, rest, mode, hit / np.maximum(miss, _TINY)),
+    ):
+        np.cumprod(np.maximum(left[:, None] + 1 - steps, 0.0) / (passed[:, None] + steps) * odds, axis=1, out=out)
     rows *= (1 + _STEP_ERROR * rows.shape[1]) / rows.sum(axis=1, keepdims=True)
-    return start, rows
+    return mode.astype(np.int64) - down.size, rows
