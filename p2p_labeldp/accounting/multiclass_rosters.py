@@ -69,6 +69,10 @@ class ClassRoster:
         total = self._total_delta(bounds, bounds.bound(pool, pool))
         return math.log(total / delta) if delta > 0 else math.inf
 
+    def is_excess_reliable(self, flip_probability: float) -> bool:
+        """Returns True, because the bound for several pools is at least that for each of them."""
+        return True
+
     def deltas(self, flip_probability: float, epsilons: Sequence[float], *, rough: bool = False) -> list[float]:
         """Returns an upper bound on the roster's delta at each of the ``epsilons``, whichever members fail to answer.
 

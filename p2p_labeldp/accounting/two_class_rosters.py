@@ -35,6 +35,7 @@ EXACT_SIZE = 1000  # members; in larger rosters, exact sums take too long
 LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` takes more than a fifth of 1/s^2
 RARE = 1e-3  # fraction of the allowed delta that ``bound`` spends on each of its two rare events
 LEAST_DELTA = 1e-300
+_MANY_FLIPS = 3000  # up to this expected number of flips, no factor is limited within eight standard deviations
 _MEMBERS_PER_TRY = 1500  # for so many members, one more small pool is tried before all others
 
 
@@ -60,7 +61,7 @@ class TwoClassRoster:
         In a large roster, the rounding of the numbers of reports decides which of the smallest pools is the worst. A
         search would check all pools once for each of them, so these are tried first.
         """
-        if self.case is Case.POOL and self.size <= LARGEST_BLOCKS:
+        if self.case is Case.POOL and self.size <= LARGEST_BLOCKS and self.is_excess_reliable(flip_probability):
             least, more = self.rest.least, min(self.size // _MEMBERS_PER_TRY, self.rest.members - self.rest.least)
             pools = [PoolLabels(size, 0) for size in range(least + 1, least + more + 1)]
             excess = {pool: self.excess(pool, flip_probability, epsilon, delta) for pool in pools}
@@ -69,7 +70,7 @@ class TwoClassRoster:
         return failing_pools([self], [flip_probability], epsilon, [delta])[0]
 
     def excess(self, pool: PoolLabels, flip_probability: float, epsilon: float, delta: float) -> float:
-        """Returns about ln(delta of ``pool`` / ``delta``). It is above 0 only if the roster does not fit."""
+        """Returns about ln(delta of ``pool`` / ``delta``). It is above 0 if that pool misses ``delta``."""
         if self.case is not Case.POOL:  # its bound for several pools can be below that for one of them
             return -math.inf if self.fits(flip_probability, epsilon, delta) else math.inf
         found = self.deciding_delta(flip_probability, epsilon, delta)
@@ -84,6 +85,13 @@ class TwoClassRoster:
         if found == 0:
             return -math.inf
         return math.log(found / delta) if delta > 0 and not math.isnan(found) else math.inf
+
+    def is_excess_reliable(self, flip_probability: float) -> bool:
+        """Returns False if so many labels are flipped that a pool can have a larger bound than a block around it.
+
+        ``block_divergences`` then limits its factors, and adds the probability that this loses to delta.
+        """
+        return self.size > LARGEST_BLOCKS or self.size * flip_probability <= _MANY_FLIPS
 
     def deciding_delta(self, flip_probability: float, epsilon: float, delta: float) -> float | None:
         """Returns a number that is at most ``delta`` exactly if the roster fits, or None if its pools must be tried."""

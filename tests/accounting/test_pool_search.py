@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from support import depth
 
-from p2p_labeldp.accounting import coalition, planning, pool_search
+from p2p_labeldp.accounting import coalition, planning, pool_search, two_class_rosters
 from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import roster_blocks
@@ -63,3 +63,13 @@ def test_a_coalition_gets_the_very_number_of_a_bisection(delta):
     group = Coalition(cluster_size=12, colluders=1, flip_probability=0.1)
     bisected = smallest(lambda point: coalition.delta(group, point) <= delta, 0.0, math.log(9), precision=1e-6)
     assert coalition.epsilon(group, delta) == pytest.approx(bisected, rel=1e-14)
+
+
+def test_a_search_whose_single_pool_is_bounded_too_loosely_asks_all_pools(monkeypatch):
+    roster = TwoClassRoster(20, 15, 0, Case.POOL, Rule.MALICIOUS)
+    expected = pool_search.least_epsilon(roster, 0.1, 1 / 400)
+    ratio_of_pool = roster_blocks.ratio_of_pool
+    monkeypatch.setattr(roster_blocks, "ratio_of_pool", lambda *arguments: 2 * ratio_of_pool(*arguments))
+    assert pool_search.least_epsilon(roster, 0.1, 1 / 400) > expected
+    monkeypatch.setattr(two_class_rosters, "_MANY_FLIPS", 1)
+    assert pool_search.least_epsilon(roster, 0.1, 1 / 400) == expected
