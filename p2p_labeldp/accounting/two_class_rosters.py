@@ -36,7 +36,10 @@ LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` take
 RARE = 1e-3  # fraction of the allowed delta that ``bound`` spends on each of its two rare events
 LEAST_DELTA = 1e-300
 _MANY_FLIPS = 3000  # up to this expected number of flips, no factor is limited within eight standard deviations
-_MEMBERS_PER_TRY = 1500  # for so many members, one more small pool is tried before all others
+_UNNOTICED = (
+    1e-4  # fraction of delta; with a smaller allowance for rounding, a block's bound is above those of its pools
+)
+_MEMBERS_PER_TRY = EXACT_SIZE + 1  # for so many members, one more small pool is tried before all others
 
 
 class TwoClassRoster:
@@ -61,12 +64,14 @@ class TwoClassRoster:
         In a large roster, the rounding of the numbers of reports decides which of the smallest pools is the worst. A
         search would check all pools once for each of them, so these are tried first.
         """
-        if self.case is Case.POOL and self.size <= LARGEST_BLOCKS and self.is_excess_reliable(flip_probability):
-            least, more = self.rest.least, min(self.size // _MEMBERS_PER_TRY, self.rest.members - self.rest.least)
-            pools = [PoolLabels(size, 0) for size in range(least + 1, least + more + 1)]
-            excess = {pool: self.excess(pool, flip_probability, epsilon, delta) for pool in pools}
-            if max(excess.values(), default=0.0) > 0:
-                return max(excess, key=excess.__getitem__)
+        least = self.rest.least
+        sizes = range(least, min(least + self.size // _MEMBERS_PER_TRY, self.rest.members + 1))
+        if sizes and self.case is Case.POOL and self.deciding_delta(flip_probability, epsilon, delta) is None:
+            batch = _batch([self], [flip_probability], epsilon, [self.room(flip_probability, epsilon, delta)])
+            ratios = {PoolLabels(size, 0): roster_blocks.ratio_of_pool(batch, PoolLabels(size, 0)) for size in sizes}
+            worst = max(ratios, key=ratios.__getitem__)
+            if ratios[worst] > 1 and roster_blocks.first_failures(batch, around=worst)[0][0]:
+                return worst
         return failing_pools([self], [flip_probability], epsilon, [delta])[0]
 
     def excess(self, pool: PoolLabels, flip_probability: float, epsilon: float, delta: float) -> float:
@@ -86,12 +91,16 @@ class TwoClassRoster:
             return -math.inf
         return math.log(found / delta) if delta > 0 and not math.isnan(found) else math.inf
 
-    def is_excess_reliable(self, flip_probability: float) -> bool:
-        """Returns False if so many labels are flipped that a pool can have a larger bound than a block around it.
+    def is_excess_reliable(self, flip_probability: float, delta: float) -> bool:
+        """Returns False if a pool can miss ``delta`` by its own bound, although a block around it meets it.
 
-        ``block_divergences`` then limits its factors, and adds the probability that this loses to delta.
+        Both bounds are valid then. They differ by rounding, or because ``block_divergences`` limits its factors if
+        very many labels are flipped, and adds the probability that this loses to delta.
         """
-        return self.size > LARGEST_BLOCKS or self.size * flip_probability <= _MANY_FLIPS
+        if self.case is not Case.POOL or self.size > LARGEST_BLOCKS:
+            return True
+        is_precise = roster_blocks.rounding(np.array([self.size]))[0] <= _UNNOTICED * delta
+        return bool(is_precise) and self.size * flip_probability <= _MANY_FLIPS
 
     def deciding_delta(self, flip_probability: float, epsilon: float, delta: float) -> float | None:
         """Returns a number that is at most ``delta`` exactly if the roster fits, or None if its pools must be tried."""

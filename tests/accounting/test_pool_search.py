@@ -52,7 +52,13 @@ def test_the_result_holds_for_a_pool_that_is_worse_than_the_first_one_tried():
 def test_all_pools_of_a_large_roster_are_checked_at_most_twice(monkeypatch):
     checks = []
     first_failures = roster_blocks.first_failures
-    monkeypatch.setattr(roster_blocks, "first_failures", lambda batch: checks.append(batch) or first_failures(batch))
+
+    def count(batch, around=None):
+        if around is None:
+            checks.append(batch)
+        return first_failures(batch, around)
+
+    monkeypatch.setattr(roster_blocks, "first_failures", count)
     roster = TwoClassRoster(3000, 2250, 0, Case.POOL, Rule.MALICIOUS)
     assert 0 < pool_search.least_epsilon(roster, 0.04, 1 / 3000**2) < 1
     assert 1 <= len(checks) <= 2
@@ -73,3 +79,13 @@ def test_a_search_whose_single_pool_is_bounded_too_loosely_asks_all_pools(monkey
     assert pool_search.least_epsilon(roster, 0.1, 1 / 400) > expected
     monkeypatch.setattr(two_class_rosters, "_MANY_FLIPS", 1)
     assert pool_search.least_epsilon(roster, 0.1, 1 / 400) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("size", "holding", "flip"), [(16483, 15659, 0.014), (18894, 17950, 0.024)])
+def test_rounding_in_a_very_large_roster_does_not_raise_epsilon(size, holding, flip):
+    """In these rosters, the bound of a single pool is above that of a block around it."""
+    roster = TwoClassRoster(size, holding, 0, Case.POOL, Rule.MALICIOUS)
+    epsilon = pool_search.least_epsilon(roster, flip, 1 / size**2)
+    assert roster.fits(flip, epsilon, 1 / size**2)
+    assert not roster.fits(flip, epsilon * (1 - 1e-6), 1 / size**2)

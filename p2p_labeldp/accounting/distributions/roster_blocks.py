@@ -82,11 +82,13 @@ class Rosters:
     smallest_only: bool = False
 
 
-def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
+def first_failures(rosters: Rosters, around: PoolLabels | None = None) -> tuple[Ints, Ints]:
     """Searches each roster for a case in which delta exceeds the limit ``rosters.room``.
 
     Returns two arrays that describe these cases: how many members answer, and how many of them besides the victim have
     the minority label. The first number is 0 if the roster meets its limit in every case.
+
+    With ``around``, only the blocks that contain this pool are searched. That is quick, but shows only failures.
     """
     pools = np.zeros_like(rosters.size)
     unlike = np.zeros_like(rosters.size)
@@ -94,7 +96,7 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
         blocks = _first_blocks(rosters, rosters.holding, rosters.holding if rosters.smallest_only else rosters.size)
     else:
         blocks = _first_blocks(rosters, *pool_range(rosters.size, rosters.holding, rosters.room, late=rosters.late))
-    while blocks.shape[1]:
+    while (blocks := blocks if around is None else _containing(blocks, around)).shape[1]:
         holds = _delta_ratios(rosters, blocks) <= 1  # false if an overflow gave NaN
         roster, first, last, min_unlike, max_unlike = blocks[:, ~holds]
         max_unlike = np.minimum(max_unlike, (np.maximum(1, last - rosters.known) - 1) // 2)
@@ -120,6 +122,11 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
         upper = np.array((roster, upper_first, last, start, max_unlike))
         blocks = np.concatenate((np.array(lower), upper[:, upper[1] <= upper[2]]), axis=1)
     return pools, unlike
+
+
+def _containing(blocks: Ints, pool: PoolLabels) -> Ints:
+    _, first, last, fewest, most = blocks
+    return blocks[:, (first <= pool.size) & (pool.size <= last) & (fewest <= pool.unlike) & (pool.unlike <= most)]
 
 
 def ratio_of_pool(roster: Rosters, pool: PoolLabels) -> float:
