@@ -89,3 +89,12 @@ def test_rounding_in_a_very_large_roster_does_not_raise_epsilon(size, holding, f
     epsilon = pool_search.least_epsilon(roster, flip, 1 / size**2)
     assert roster.fits(flip, epsilon, 1 / size**2)
     assert not roster.fits(flip, epsilon * (1 - 1e-6), 1 / size**2)
+
+
+@pytest.mark.parametrize("classes", [2, 3])
+def test_the_first_guess_suits_the_most_extreme_targets(classes):
+    def flip_for(epsilon):
+        return planning.least_roster_flip(6, 5, epsilon, 1e-7, num_classes=classes, rule=Rule.MALICIOUS)
+
+    assert flip_for(1e-300) == pytest.approx(1 - 1 / classes)
+    assert flip_for(1e200) == 1e-12
