@@ -36,9 +36,7 @@ LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` take
 RARE = 1e-3  # fraction of the allowed delta that ``bound`` spends on each of its two rare events
 LEAST_DELTA = 1e-300
 _MANY_FLIPS = 3000  # up to this expected number of flips, no factor is limited within eight standard deviations
-_UNNOTICED = (
-    1e-4  # fraction of delta; with a smaller allowance for rounding, a block's bound is above those of its pools
-)
+_UNNOTICED = 1e-4  # fraction of delta; if rounding takes less, a block's bound is above those of its pools
 _MEMBERS_PER_TRY = EXACT_SIZE + 1  # for so many members, one more small pool is tried before all others
 
 
