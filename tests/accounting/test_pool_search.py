@@ -1,6 +1,7 @@
 """The search that solves for one pool ends where a bisection over all pools ends, and checks all pools only rarely."""
 
 import math
+from functools import partial
 
 import numpy as np
 import pytest
@@ -32,11 +33,11 @@ def drawn_questions(count):
 def test_two_classes_get_the_very_numbers_of_a_bisection():
     for roster, flip, epsilon, delta in drawn_questions(depth.choose(usual=12, full=60)):
         if pool_search.misses(roster, flip, 0.0, delta):
-            fits = lambda point: roster.fits(flip, point, delta)  # noqa: B023, E731
+            fits = partial(roster.fits, flip, delta=delta)
             assert pool_search.least_epsilon(roster, flip, delta) == smallest(
                 fits, 0.0, local_epsilon(flip), precision=1e-6
             )
-        bisected = planning.least_flip(lambda point: roster.fits(point, epsilon, delta))  # noqa: B023
+        bisected = planning.least_flip(partial(roster.fits, epsilon=epsilon, delta=delta))
         assert pool_search.least_flip(roster, epsilon, delta) == bisected
 
 
