@@ -35,7 +35,6 @@ EXACT_SIZE = 1000  # members; in larger rosters, exact sums take too long
 LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` takes more than a fifth of 1/s^2
 RARE = 1e-3  # fraction of the allowed delta that ``bound`` spends on each of its two rare events
 LEAST_DELTA = 1e-300
-_MANY_FLIPS = 3000  # up to this expected number of flips, no factor is limited within eight standard deviations
 _UNNOTICED = 1e-4  # fraction of delta; if rounding takes less, a block's bound is above those of its pools
 _MEMBERS_PER_TRY = EXACT_SIZE + 1  # for so many members, one more small pool is tried before all others
 
@@ -98,7 +97,7 @@ class TwoClassRoster:
         if self.case is not Case.POOL or self.size > LARGEST_BLOCKS:
             return True
         is_precise = roster_blocks.rounding(np.array([self.size]))[0] <= _UNNOTICED * delta
-        return bool(is_precise) and self.size * flip_probability <= _MANY_FLIPS
+        return bool(is_precise) and self.size * flip_probability <= roster_blocks.MANY_FLIPS
 
     def deciding_delta(self, flip_probability: float, epsilon: float, delta: float) -> float | None:
         """Returns a number that is at most ``delta`` exactly if the roster fits, or None if its pools must be tried."""

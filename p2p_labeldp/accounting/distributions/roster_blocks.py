@@ -40,6 +40,7 @@ from p2p_labeldp.accounting.distributions.block_divergences import Ints, binomia
 
 BATCH = 192  # blocks whose arrays are computed together; they stay in the processor's cache
 BATCH_MEMBERS = 30_000  # limits a batch of large rosters likewise: its blocks times their members
+MANY_FLIPS = 3000  # expected flips up to which ``divergences`` limits no factor within eight standard deviations
 STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
 MANY_NODES = 64  # most steps in the number of reports at which a single case is evaluated
 TERMS = 12  # terms of a binomial tail that are summed; a geometric series bounds the rest
@@ -230,7 +231,7 @@ def _delta_ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Flo
     low = unknown - (np.minimum(max_unlike, (unknown - 1) // 2) - min_unlike)
     ratios = np.empty(len(roster))
     order = np.lexsort((rosters.size[roster], min_unlike))
-    batch = min(BATCH, 1 + BATCH_MEMBERS // int(rosters.size[roster].max()))
+    batch = _batch_size(rosters.size[roster], rosters.flip[roster])
     for start in range(0, len(roster), batch):
         part = order[start : start + batch]
         i = roster[part]
@@ -243,6 +244,17 @@ def _delta_ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Flo
         zeros, ones = _delta_contributions(rosters, i, low[part], last[part], min_unlike[part], nodes)
         ratios[part] = (np.maximum(zeros.sum(axis=1), ones.sum(axis=1)) + rounding(rosters.size[i])) / rosters.room[i]
     return ratios
+
+
+def _batch_size(size: Ints, flip: Floats) -> int:
+    """Returns the number of blocks that are computed together.
+
+    Above ``MANY_FLIPS``, delta hardly changes with epsilon, so the rounding within a batch shows in the epsilon of a
+    signed statement. There the size must not change, or else stored statements would no longer verify.
+    """
+    if (size * flip).max() > MANY_FLIPS:
+        return BATCH
+    return min(BATCH, 1 + BATCH_MEMBERS // int(size.max()))
 
 
 def rounding(size: Ints) -> Floats:
