@@ -11,5 +11,6 @@
 - ``hidden_warnings``: hides a library's warnings in one thread only
 - ``brief_repr``: how a result with large parts is printed
 - ``durable_files``: locks and flushes; ``user_state``: the state directory; ``added_fields``: new fields in old pickles
+- ``presence``: whether a ledger or a key is absent, or only cannot be seen
 - ``tabular``: the base of results that become a data frame, and that a notebook shows as a table
 """
