@@ -25,7 +25,7 @@ def cases(rows: tuple[int, int]) -> Iterator[Case]:
     def on_table(name: str, words: str, floor: Callable[[int], Used]) -> Case:
         return Case(name, rows, "rows", _command(words), floor)
 
-    yield Case("`--help`", (0,), "", _command("--help"), _imports("typer"))
+    yield Case("`--help`", (0,), "", _command("--help"), _imports("click"))
     yield on_table("`look`", f"look {_TABLE}", _floor("look({table})"))
     run = _floor("runs({table}, seeded=False)")
     yield on_table("`run` on `population`", f"run {_TABLE} --engine population --out {_OUT}", run)
@@ -33,9 +33,9 @@ def cases(rows: tuple[int, int]) -> Iterator[Case]:
     few_rows = _floor(f"runs(read({inputs.table(rows[1])!r}).head({{size}} * 5 // 4), seeded=False)")
     yield Case("`run` on `virtual`", (rows[0] // 5, rows[1] // 5), "peers", _command(virtual), few_rows)
     yield on_table("`predict`", "predict {run} {table}", _floor("predict({table})"))
-    yield on_table("`report`", f"report {{run}} --out {_OUT}.html", _imports("numpy, typer, jinja2"))
-    yield on_table("`verify`", "verify {run}", _imports("numpy, typer, nacl.signing"))
-    yield on_table("`view`", "view {run} --as learner", _imports("typer, json"))
+    yield on_table("`report`", f"report {{run}} --out {_OUT}.html", _imports("numpy, click, jinja2"))
+    yield on_table("`verify`", "verify {run}", _imports("numpy, click, nacl.signing"))
+    yield on_table("`view`", "view {run} --as learner", _imports("click, json"))
     sweep = f"sweep {_TABLE} --vary epsilon=0.5,1,2 --trials 2 --out {_OUT}"
     yield on_table("`sweep`, 6 runs and a figure", sweep, _floor("runs({table}, trials=2, models=3)"))
     yield on_table("`compare`, 2 trials", f"compare {_TABLE} --trials 2", _floor("runs({table}, trials=2, models=7)"))
@@ -46,13 +46,13 @@ def cases(rows: tuple[int, int]) -> Iterator[Case]:
     audit = _command("audit --cluster-size {size} --flip 0.1 --trials 100000")
     yield Case("`audit`", (20, 200), "members", audit, _floor(f"audit({{size}}, {100_000 + _DEFAULT_STEPS})"))
     plan = _command("plan --cluster-size {size} --epsilon 1 --adversary malicious")
-    yield Case("`plan`", (50, 500), "members", plan, _imports("numpy, typer"))
+    yield Case("`plan`", (50, 500), "members", plan, _imports("numpy, click"))
     account = _command("account --cluster-size {size} --flip 0.05 --adversary malicious")
-    yield Case("`account`", (500, 5000), "members", account, _imports("numpy, typer"))
+    yield Case("`account`", (500, 5000), "members", account, _imports("numpy, click"))
     yield Case("`faults`", (1, 10), "scenarios", _command("faults --scenarios {size}"), None)
     yield on_table("`deploy compose`", f"deploy compose {_TABLE} --out {_OUT}", _floor("deploy({table})"))
     yield on_table("`examples`", f"examples {_TABLE} --out {_OUT}", _floor("examples({table})"))
-    yield Case("`peer`, until it connects", (0,), "", _peer, _imports("aiohttp.web, nacl.signing, typer"))
+    yield Case("`peer`, until it connects", (0,), "", _peer, _imports("aiohttp.web, nacl.signing, click"))
 
 
 def _command(words: str) -> Callable[[int], Used]:

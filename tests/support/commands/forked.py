@@ -19,8 +19,7 @@ PRELOADED = ("cli.learner", "cli.peer", "cli.run", "engines.processes.launcher",
              "experiment.real_round.deployed_learner",
              "network.deployed_peers", "reports.terminal.result_table")  # fmt: skip
 LIBRARIES = ("networkx", "sklearn.cluster", "sklearn.datasets", "sklearn.linear_model", "sklearn.pipeline")
-# Every fork needs these too: the helpers of the tests import pytest, and typer imports pydantic at its first command.
-LIBRARIES += ("pytest", "pydantic.functional_validators", "pydantic.main", "pydantic.type_adapter", "pydantic.types")
+LIBRARIES += ("pytest",)  # the helpers of the tests import it in every fork
 
 
 class Command:

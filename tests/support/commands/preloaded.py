@@ -31,7 +31,7 @@ def serve(path):
     for library in LIBRARIES:
         importlib.import_module(library)
     with contextlib.redirect_stdout(io.StringIO()):
-        cli.main(["configs"])  # typer imports its parsers at the first command
+        cli.main(["configs"])  # the first command imports the program
     gc.freeze()  # otherwise each fork visits, and so copies, all imported objects
     with socket.socket(socket.AF_UNIX) as listening:
         listening.bind(path)

@@ -396,7 +396,7 @@ def _warm_up() -> None:
     for name in LAZY_MODULES:
         importlib.import_module(f"p2p_labeldp.{name}")
     with redirect_stdout(io.StringIO()):
-        command(["peer", "--help"])  # typer imports its parsers at the first command
+        command(["peer", "--help"])  # the first command imports the program
     gc.freeze()  # otherwise each fork visits, and so copies, all imported objects
 
 

@@ -304,7 +304,7 @@ def main():
         importlib.import_module(module)
     sys.modules["p2p_labeldp.optional.sites.codes"].COST = 2  # sixty codes would cost more than the round
     with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()):
-        sys.modules["p2p_labeldp.cli"].main(["keygen", f"{folder}/key"])  # typer imports more at its first command
+        sys.modules["p2p_labeldp.cli"].main(["keygen", f"{folder}/key"])  # the first command imports more
     gc.freeze()
     total = collections.Counter()
     for seed in range(options.seed, options.seed + options.studies):
