@@ -309,7 +309,7 @@ def pool_steps(peer: Any, store: Store) -> dict[str, Step]:
         store.forget()
         select(peer, (THIRD, CALLER)[has_answered].peer_id)
         assert rule.calls.holding == has_answered
-        peer.state = PeerState.EXCHANGING
+        peer.phase.state = PeerState.EXCHANGING
         rule._accepted_pool = None
 
     def take_pool(_: None) -> None:
@@ -319,7 +319,7 @@ def pool_steps(peer: Any, store: Store) -> dict[str, Step]:
     def before_report(is_own: bool) -> stored_events.TookPool:
         store.forget()
         select(peer, (CALLER, OWN)[is_own].peer_id)
-        peer.state = PeerState.CLOSING
+        peer.phase.state = PeerState.CLOSING
         return replace(rule._accepted_pool, reach=everyone, sealed_label=rule.calls.sealed_label)
 
     def report(took: stored_events.TookPool) -> None:

@@ -4,6 +4,7 @@ It imports no protocol. A *host* is the driver that performs the I/O for one sta
 the modules at this level, but none of the three folders of hosts.
 
 machine.py, effects.py     what all state machines share
+transitions.py             the current phase of a state machine, and the last steps that led to it
 outbox.py                  what a part of a state machine may do
 codec.py, address.py       the base of all messages, and their recipients
 outgoing.py                a request on its way through the send queue

@@ -11,8 +11,7 @@ An *alarm* is a named time at which the state machine wants a handler called. On
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
-from enum import Enum
+from collections.abc import Callable
 from typing import Any
 
 from msgspec import UNSET
@@ -250,15 +249,3 @@ class StateMachine(ABC):
 
     def _note_reply_time(self, sender: Address, seconds: float) -> None:  # noqa: B027  most state machines need nothing here
         """Called with the time that each reply took, before the reply is handled."""
-
-
-def after[State: Enum](event: str, *, state: State, table: Mapping[tuple[State, str], State]) -> State:
-    """Returns the state that follows ``state`` after an event.
-
-    Raises:
-        LocalProtocolError: The table does not allow the event in this state.
-    """
-    try:
-        return table[state, event]
-    except KeyError:
-        raise LocalProtocolError(f"{event} is not allowed in the state {state.name}") from None

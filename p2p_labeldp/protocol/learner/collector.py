@@ -71,7 +71,8 @@ from p2p_labeldp.protocol.stored_events import (
 )
 from p2p_labeldp.protocol.timetable import open_timetable
 from p2p_labeldp.runtime.address import Address, has_port
-from p2p_labeldp.runtime.machine import StateMachine, after
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.transitions import PhaseTracker
 
 
 class Collector(StateMachine):
@@ -88,7 +89,7 @@ class Collector(StateMachine):
     ) -> None:
         super().__init__()
         opened, keys = context.opened, context.keys
-        self.state = CollectorState.GATHERING
+        self._phase: PhaseTracker[CollectorState, str] = PhaseTracker(CollectorState.GATHERING, TRANSITIONS)
         self.name: Name = "learner"
         self.envelope = context.envelope
         self.opened = opened
@@ -150,6 +151,11 @@ class Collector(StateMachine):
         self.on_alarm("end", self.close)
 
     @property
+    def state(self) -> CollectorState:
+        """The phase that the round is in."""
+        return self._phase.state
+
+    @property
     def over(self) -> bool:
         """Whether the round is over."""
         return self.state is CollectorState.ENDED
@@ -171,9 +177,6 @@ class Collector(StateMachine):
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member."""
         return self._signer.name_of(peer_id)
-
-    def _transition(self, event: str) -> None:
-        self.state = after(event, state=self.state, table=TRANSITIONS)
 
     # -- called by the host ----------------------------------------------------------------------------------------
 
@@ -330,7 +333,7 @@ class Collector(StateMachine):
         retired = (member for roster in self.rosters.values() if roster.is_retired for member in roster.members)
         is_finished = self.complete and all(member in self.reports for member in retired)
         self.whole = is_finished or at >= self._deadlines.report + self._grace_period
-        self._transition("end")
+        self._phase.go("end")
         self._round_keys = None
         self._joining.end()
         self._signer.early.end()
@@ -433,7 +436,7 @@ class Collector(StateMachine):
 
     def _enter_rosters(self, rostered: Rostered) -> None:
         self._signer.enter(rostered)
-        self._transition("rosters signed")
+        self._phase.go("rosters signed")
         for roster in self.rosters.values():
             self._set_up_cluster(roster, rostered.at)
         for member in self._gone:

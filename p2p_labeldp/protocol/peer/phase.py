@@ -22,7 +22,7 @@ from typing import Protocol
 
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol.gossip import pace
-from p2p_labeldp.runtime.machine import after
+from p2p_labeldp.runtime.transitions import PhaseTracker
 
 
 class PeerState(Enum):
@@ -73,15 +73,11 @@ TRANSITIONS: dict[tuple[PeerState, str], PeerState] = {
 }
 
 
-class PeerPhase:
+class PeerPhase(PhaseTracker[PeerState, Transition]):
     """The state that a peer is in. Its parts share this object, and change it only through ``go``."""
 
     def __init__(self) -> None:
-        self.state = PeerState.JOINING
-
-    def go(self, event: Transition) -> None:
-        """Moves to the next state in ``TRANSITIONS``. Raises ``LocalProtocolError`` if there is none."""
-        self.state = after(event, state=self.state, table=TRANSITIONS)
+        super().__init__(PeerState.JOINING, TRANSITIONS)
 
 
 class EndRound(Protocol):

@@ -28,6 +28,7 @@ from p2p_labeldp.protocol.report import check_features
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumParameters, piece
 from p2p_labeldp.protocol.wire import decode_payload
+from p2p_labeldp.runtime.transitions import PhaseTracker
 
 _decoder = msgspec.msgpack.Decoder(MaskedVector)
 
@@ -42,6 +43,12 @@ class Step(IntEnum):
     ENDED = 4
 
 
+TRANSITIONS: dict[tuple[Step, str], Step] = {
+    **{(step, "enough replies"): Step(step + 1) for step in Step if step is not Step.ENDED},
+    **{(step, "too few replies"): Step.ENDED for step in Step if step is not Step.ENDED},
+}
+
+
 class Adder:
     """The learner's side of one masked sum. At the end, ``total`` has the sum, or ``failure`` says why there is none.
 
@@ -53,7 +60,7 @@ class Adder:
 
     def __init__(self, terms: SumParameters, *, keys: KeyRing, round_keys: KeyRing, dimension: int = 0) -> None:
         self.parameters = terms
-        self.step = Step.DEALING
+        self._phase: PhaseTracker[Step, str] = PhaseTracker(Step.DEALING, TRANSITIONS)
         self.waiting = set(range(terms.group.size))  # members whose reply in this step is missing
         self.reports: dict[int, Report] = {}  # of the summed members
         self.features: dict[int, tuple[float, ...]] = {}
@@ -72,6 +79,11 @@ class Adder:
         # The signed lists
         self._dealers = b""
         self._summed = b""
+
+    @property
+    def step(self) -> Step:
+        """The step that the sum is in."""
+        return self._phase.state
 
     def request(self, place: int) -> Message:
         """Returns the current step's request to the member with the roster index ``place``."""
@@ -126,17 +138,17 @@ class Adder:
             (set(self.reports), group.minimum, Reason.TOO_FEW_SUMMED),
             (set(self._tags), group.quorum, Reason.NOT_CONFIRMED),
             (set(self._shares), group.quorum, Reason.NOT_CONFIRMED),
-        )[self.step]
+        )[min(self.step, Step.OPENING)]  # after the end, the table of transitions refuses a further step
 
     def end_step(self) -> None:
         """Starts the next step with the members that have replied. If too few have, the sum ends with a ``failure``."""
         replied, needed, failure = self._turnout()
         if len(replied) < needed:
-            self.step = Step.ENDED
+            self._phase.go("too few replies")
             self.waiting = set()
             self.failure = failure
             return
-        self.step = Step(self.step + 1)
+        self._phase.go("enough replies")
         self.waiting = replied
         if self.step is Step.MASKING:
             self._deals = dict(sorted(self._deals.items()))

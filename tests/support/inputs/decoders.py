@@ -160,7 +160,7 @@ SUM = counts.parameters_of(replace(OPENED, manifest=MASKED), roster=ROSTER.diges
 
 def open_vector(plaintext):
     adder = Adder(SUM, keys=LEARNER, round_keys=ROUND, dimension=2)
-    adder.step = Step.MASKING
+    adder._phase.state = Step.MASKING
     sealed = ME.seal(ROUND.sealing_public, plaintext, info=SUM.info("vector", SUM.members[0]))
     return adder.take(0, m.Report(ROUND_ID, ROSTER.digest, sealed))
 

@@ -43,8 +43,9 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.peer.rules.polls import Polls, PollSchedule
 from p2p_labeldp.protocol.stored_events import EnteredRound, GotReceipts, GotSealedLabels, LeftRound, SentReports, Voted
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.machine import StateMachine, after
+from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.retries import Retries, RetryPolicy, is_final
+from p2p_labeldp.runtime.transitions import PhaseTracker
 
 
 class Stage(Enum):
@@ -89,7 +90,7 @@ class SiteMachine(StateMachine):
     ) -> None:
         super().__init__()
         self.name = keys.peer_id.hex()
-        self.state = Stage.CALLING
+        self._phase: PhaseTracker[Stage, str] = PhaseTracker(Stage.CALLING, TRANSITIONS)
         self.rosters = rosters
         self.opened = rosters.opened
         self.learner = address_of(self.opened.learner)
@@ -120,11 +121,13 @@ class SiteMachine(StateMachine):
         self._sealed: Sequence[bytes] = [b""] * len(self._members)
 
     @property
+    def state(self) -> Stage:
+        """The phase that the site is in."""
+        return self._phase.state
+
+    @property
     def over(self) -> bool:
         return self.state is Stage.ENDED
-
-    def _transition(self, event: str) -> None:
-        self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def _note_reply_time(self, sender: Address, seconds: float) -> None:
         if sender == self.learner:
@@ -140,7 +143,7 @@ class SiteMachine(StateMachine):
         self.outcome = next(left, None)
         self.objection = None if self.outcome else self._objection(log)
         if self.outcome or self.objection:
-            self._transition("end")
+            self._phase.go("end")
             return
         entered = next((event for event in log if isinstance(event, EnteredRound)), None) or self._enter(now)
         for member in self._members:  # all labels are spent before the first call, whether anyone wants them or not
@@ -187,11 +190,11 @@ class SiteMachine(StateMachine):
             case GotSealedLabels():
                 self.calls.recall(event)
             case Voted():
-                self._transition("vote")
+                self._phase.go("vote")
                 self.calls.stop()
                 self.voted = event
             case SentReports():
-                self._transition("reports")
+                self._phase.go("reports")
                 self._polls.stop()
                 self._sealed = event.sealed
                 sent = self.learner, SiteReports(self.rosters.digest, event.sealed), self._on_receipts
@@ -275,7 +278,7 @@ class SiteMachine(StateMachine):
 
     def _end(self, reason: Reason, now: float, *, receipts: Sequence[bytes] = (), void: bool = False) -> None:
         """Stores the outcome of each row, and then the site's. After a crash between them, the site does both again."""
-        self._transition("end")
+        self._phase.go("end")
         self._polls.stop()
         self._erase_secrets()
         reported = 0

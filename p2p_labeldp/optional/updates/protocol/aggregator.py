@@ -67,7 +67,8 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.stored_events import Admitted, Checkpoint, RunClosed
 from p2p_labeldp.randomness import RoundRandomness
-from p2p_labeldp.runtime.machine import StateMachine, after
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.transitions import PhaseTracker
 
 MAX_MISSES = 2
 MAX_AWAITED_RETRIES = 3  # of one peer for the trained model; a peer that keeps asking must not hold the learner
@@ -118,7 +119,7 @@ class Aggregator(StateMachine):
         patience: float = 0.0,
     ) -> None:
         super().__init__()
-        self.state = AggregatorState.OPEN
+        self._phase: PhaseTracker[AggregatorState, str] = PhaseTracker(AggregatorState.OPEN, TRANSITIONS)
         self.name: Name = "learner"
         self.envelope = envelope
         self.opened = opened
@@ -159,6 +160,11 @@ class Aggregator(StateMachine):
     # -- interface for the host -------------------------------------------------------------------------------------
 
     @property
+    def state(self) -> AggregatorState:
+        """The phase that the run is in."""
+        return self._phase.state
+
+    @property
     def over(self) -> bool:
         return self.state is AggregatorState.ENDED
 
@@ -197,7 +203,7 @@ class Aggregator(StateMachine):
             self.participations = dict(checkpoint.participations)
             self._enter_round(checkpoint.opening, now)
         if was_closed:
-            self._transition("end")
+            self._phase.go("end")
             self._run_keys = None
         elif self.complete:
             self._serve_trained_model(now)
@@ -222,9 +228,6 @@ class Aggregator(StateMachine):
             self._on_end(now)
 
     # -- rounds ----------------------------------------------------------------------------------------------------
-
-    def _transition(self, event: str) -> None:
-        self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def _open_next_round(self, now: float) -> None:
         self._enter_round(sign_round(self.number, self.parameters, run_id=self.opened.run_id, keys=self._keys), now)
@@ -383,7 +386,7 @@ class Aggregator(StateMachine):
         if self.complete:
             self._serve_trained_model(now)
         else:
-            self._transition("round over")
+            self._phase.go("round over")
 
     # -- outages ---------------------------------------------------------------------------------------------------
 
@@ -410,10 +413,10 @@ class Aggregator(StateMachine):
 
     def _serve_trained_model(self, now: float) -> None:
         """Serves the trained model until every peer has it, at most for the length of a round."""
-        self._transition("last round over")
+        self._phase.go("last round over")
         self._set_deadline(now + self.opened.manifest.round_seconds)
 
     def _on_end(self, now: float) -> None:
-        self._transition("end")
+        self._phase.go("end")
         self._run_keys = None
         self.persist(RunClosed(peer=self.name, at=now, manifest=self.envelope))

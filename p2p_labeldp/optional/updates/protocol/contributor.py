@@ -57,7 +57,8 @@ from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Randomness, RoundRandomness, Secret, secure
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.machine import StateMachine, after
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.transitions import PhaseTracker
 
 PATIENCE_ROUNDS = 5.0
 """A peer of a local run gives up on the learner after this many round lengths without an answer."""
@@ -150,7 +151,7 @@ class Contributor(StateMachine):
         ledger: UpdateLedger | None = None,
     ) -> None:
         super().__init__()
-        self.state = ContributorState.WAITING
+        self._phase: PhaseTracker[ContributorState, str] = PhaseTracker(ContributorState.WAITING, TRANSITIONS)
         self.name = settings.name
         self.opened = opened
         self.ledger = ledger or UpdateLedger()
@@ -167,6 +168,11 @@ class Contributor(StateMachine):
         self._handlers = {"poll": self._on_poll}
 
     # -- interface for the host -------------------------------------------------------------------------------------
+
+    @property
+    def state(self) -> ContributorState:
+        """The phase that the peer is in."""
+        return self._phase.state
 
     @property
     def over(self) -> bool:
@@ -213,11 +219,8 @@ class Contributor(StateMachine):
 
     # -- polling ---------------------------------------------------------------------------------------------------
 
-    def _transition(self, event: str) -> None:
-        self.state = after(event, state=self.state, table=TRANSITIONS)
-
     def _end(self, outcome: Outcome, reason: Reason | None, now: float, *, event: str = "outcome") -> None:
-        self._transition(event)
+        self._phase.go(event)
         self.outcome = Ended(peer=self.name, at=now, outcome=outcome, reason=reason)
         self.observe(self.outcome)
 
@@ -278,7 +281,7 @@ class Contributor(StateMachine):
         if sealed is None:
             self._poll_later(now)
             return
-        self._transition("opening")
+        self._phase.go("opening")
         send = partial(self._send_contribution, Contribute(current.round_id, sealed))
         if self._settings.is_local:  # whoever starts a local run has all rows anyway
             send(now)
@@ -291,7 +294,7 @@ class Contributor(StateMachine):
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self.over:
             return
-        self._transition("settled")
+        self._phase.go("settled")
         if isinstance(reply, Refusal):
             self.reject(f"contribution refused: {reply.reason}", now)
         self._poll_later(now)

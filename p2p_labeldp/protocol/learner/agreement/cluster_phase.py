@@ -22,7 +22,7 @@ the time.
 
 from enum import Enum, StrEnum, auto
 
-from p2p_labeldp.runtime.machine import after
+from p2p_labeldp.runtime.transitions import PhaseTracker
 
 
 class ClusterState(Enum):
@@ -57,12 +57,8 @@ TRANSITIONS: dict[tuple[ClusterState, str], ClusterState] = {
 }
 
 
-class ClusterPhase:
+class ClusterPhase(PhaseTracker[ClusterState, ClusterTransition]):
     """The state that a cluster is in. It changes only through ``go``."""
 
     def __init__(self) -> None:
-        self.state = ClusterState.CALLING
-
-    def go(self, event: ClusterTransition) -> None:
-        """Moves to the next state in ``TRANSITIONS``. Raises ``LocalProtocolError`` if there is none."""
-        self.state = after(event, state=self.state, table=TRANSITIONS)
+        super().__init__(ClusterState.CALLING, TRANSITIONS)

@@ -461,11 +461,11 @@ def test_an_illegal_transition_raises_and_keeps_the_state():
     for state in AggregatorState:
         for event in {event for _, event in TRANSITIONS}:
             learner = new_aggregator()
-            learner.state = state
+            learner._phase.state = state
             if (state, event) in TRANSITIONS:
-                learner._transition(event)
+                learner._phase.go(event)
                 assert learner.state is TRANSITIONS[state, event]
             else:
                 with pytest.raises(LocalProtocolError):
-                    learner._transition(event)
+                    learner._phase.go(event)
                 assert learner.state is state

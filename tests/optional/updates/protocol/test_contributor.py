@@ -376,13 +376,13 @@ def test_an_illegal_transition_raises_and_keeps_the_state():
     events = {event for _, event in TRANSITIONS}
     for state, event in itertools.product(ContributorState, events):
         peer = new_contributor()
-        peer.state = state
+        peer._phase.state = state
         if (state, event) in TRANSITIONS:
-            peer._transition(event)
+            peer._phase.go(event)
             assert peer.state is TRANSITIONS[state, event]
         else:
             with pytest.raises(LocalProtocolError):
-                peer._transition(event)
+                peer._phase.go(event)
             assert peer.state is state
 
 

@@ -117,5 +117,6 @@ def test_a_restarted_learner_finds_the_state_of_a_cluster_again(opened, adversar
 def test_a_fault_of_the_learner_cannot_give_a_cluster_a_second_pool():
     learner = learner_with_roster()
     agree_on_pool(learner)
-    with pytest.raises(LocalProtocolError, match="pool proposed is not allowed in the state REPORTING"):
+    story = "'pool proposed' is not allowed in the state REPORTING; last phases: CALLING .* REPORTING$"
+    with pytest.raises(LocalProtocolError, match=story):
         learner.machine._pools.recall(*learner.persisted(Pooled))
