@@ -1,4 +1,4 @@
-"""Draws the README's figure of accuracy against epsilon, ``docs/figures/against-flipping.svg``, from saved means.
+"""Draws the guide's figure of accuracy against epsilon, ``docs/figures/against-flipping.svg``, from saved means.
 
     PYTHONPATH=docs python -m generators.accuracy_picture
 
@@ -17,7 +17,7 @@ from p2p_labeldp.reports import plots
 ROOT = Path(__file__).parents[2]
 MEANS = [ROOT / "benchmarks" / "results" / f"{script}_curves.csv" for script in ("against_flipping", "conversions")]
 PICTURE = ROOT / "docs" / "figures" / "against-flipping.svg"
-SIZE = (8.6, 5.6)  # in inches; a README shows it at about its natural size
+SIZE = (8.6, 5.6)  # in inches; a page shows it at about its natural size
 STYLE = plots.STYLE | {"font.size": 10, "axes.titlesize": 10, "legend.fontsize": 10}
 CONFIDENCE = 0.95
 SUBJECTS = {

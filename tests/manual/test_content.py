@@ -19,7 +19,7 @@ def table_rows(name, heading):
 
 
 def test_the_comparison_in_benchmarks_has_the_saved_means():
-    """The README's figure is drawn from the same files."""
+    """The guide's figure is drawn from the same files."""
     saved = {}
     for path in ROOT.glob("benchmarks/results/against_flipping_*.csv"):
         for row in csv.DictReader(path.read_text(encoding="utf-8").splitlines()):

@@ -1,4 +1,4 @@
-"""The comparison behind the README's figure saves what the figure draws."""
+"""The comparison behind the guide's figure saves what the figure draws."""
 
 import runpy
 import sys
