@@ -72,8 +72,8 @@ class Accountant:
     - One round with two classes is exact, except in very large clusters. So are several rounds that share their flipped
       labels, because they count as one round with more reports.
     - Rounds with new flips or with more than two classes, DP-SGD and the models of private updates are combined
-      numerically by their privacy loss distributions, which gives an upper bound. For private updates, the central
-      epsilon is that of a changed row.
+      numerically by their privacy loss distributions, which gives an upper bound. Its grid of epsilons adds up to
+      about 0.5 %. For private updates, the central epsilon is that of a changed row.
     - Repeated releases with delta = 0, such as the reports of private updates, are each replaced by randomized response
       with the same epsilon. That reveals at least as much, and so gives an upper bound too.
     - For releases about different people, the total is the largest of their costs. It is exact if each of them is.
