@@ -89,7 +89,7 @@ def _directory_for(options: LearnerOptions) -> str:
         "listen": options.listen,
         "key": options.key and keys_of(options.key)[1],
         "manifest": options.manifest and proposal_in(options.manifest).envelope.hex(),
-        **asdict(options.table),
+        **options.table.as_given(),
         **{name: value for name, value in asdict(options.settings).items() if value is not None},
     }
     if options.kind == "study":

@@ -177,7 +177,7 @@ def save_a_result(out):
     [
         lambda path: files.write(str(path), public={}, secret={"secrets/shard-0.json": "keys"}),
         save_a_result,
-        lambda path: keygen.command(str(path)),
+        lambda path: keygen.command.callback(str(path), as_json=False),
         lambda path: key_state.open_beside(path, peer_id=ME).close(),
     ],
     ids=["deployment", "result", "key", "state"],
@@ -195,7 +195,7 @@ def test_a_file_system_that_cannot_sync_directories_gets_one_warning(write, code
 def test_other_failures_of_a_sync_are_errors(is_kind, code, disk, monkeypatch, tmp_path):
     refuse_syncs(monkeypatch, is_kind, code)
     with pytest.raises(OSError, match=os.strerror(code)):
-        keygen.command(str(tmp_path / "ada.key"))
+        keygen.command.callback(str(tmp_path / "ada.key"), as_json=False)
 
 
 @needs("the module fcntl")
@@ -232,7 +232,7 @@ def test_a_lock_excludes_others_until_its_file_is_closed(tmp_path):
 
 def test_the_key_of_keygen_is_on_disk(disk, tmp_path):
     key = tmp_path / "ada.key"
-    keygen.command(str(key))
+    keygen.command.callback(str(key), as_json=False)
     assert disk.has_file(key)
 
 

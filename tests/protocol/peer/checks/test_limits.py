@@ -18,7 +18,7 @@ from support.rounds.hand_driven_round import LEARNER
 
 from p2p_labeldp import config, take_part
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.cli.options.flattening import parameters_of
+from p2p_labeldp.cli.options.flattening import options_in
 from p2p_labeldp.cli.options.policy import Limits
 from p2p_labeldp.cli.usage.join import JoinOptions
 from p2p_labeldp.cli.usage.peer import PeerOptions
@@ -126,7 +126,7 @@ def test_a_study_treats_a_limit_as_declared(limit, monkeypatch):
 
 
 def test_a_site_can_set_exactly_the_limits_that_a_study_checks():
-    arguments = {parameter.name for parameter in parameters_of(JoinOptions)}
+    arguments = set(options_in(JoinOptions))
     checked = {limit.name for limit in LIMITS if not isinstance(limit.studies, RoundRefused | NotNeeded)}
     assert {limit.name for limit in LIMITS if limit.argument in arguments} == checked
 
@@ -162,7 +162,7 @@ def test_of_several_exceeded_limits_the_owner_reads_the_same_one_in_every_versio
 
 @for_each([limit for limit in LIMITS if limit.option])
 def test_the_command_the_function_and_the_manual_have_a_limit(limit):
-    options = {parameter.name for parameter in parameters_of(PeerOptions)}
+    options = set(options_in(PeerOptions))
     assert limit.argument in options, (
         f"give {limit.name} a help in protocol/peer/checks/limits.py, to make it an option"
     )
