@@ -117,7 +117,7 @@ def test_a_centre_that_is_one_row_gets_a_note():
     saved_frame("income", [30_000] * 39 + [900_000])
     said = []
     options = round_source.RoundOptions(classes="no,yes", clusters=3)
-    round_source.CommandSource("t.csv", None, options, said.append).round_of_labels()
+    round_source.CommandSource("t.csv", (), options, said.append).round_of_labels()
     assert "centres of the clusters repeat 1 whole row" in "".join(said)
 
 
