@@ -34,33 +34,7 @@ class Answer:
     body: bytes
 
 
-class _HttpRequest(aiohttp.ClientRequest):
-    def update_auto_headers(self, skip_auto_headers: object) -> None:
-        """Adds no Accept, Accept-Encoding or User-Agent. aiohttp's own option for that copies each header twice."""
-
-
-class _Connector(aiohttp.TCPConnector):
-    """Lets the event loop open a plain connection by itself, if there is only one address to try.
-
-    aiohttp would create a socket, race it against those for other addresses (Happy Eyeballs), and then hand it to the
-    loop. That detour is a twentieth of the CPU time of a request, and every request to a peer has a new connection.
-    The method is private to aiohttp, so a call in any other form than today's is left to aiohttp.
-    """
-
-    async def _wrap_create_connection(self, *arguments: Any, **options: Any) -> tuple[asyncio.Transport, Any]:
-        addresses = options.get("addr_infos", ())
-        request = options.get("req")
-        is_plain = not options.get("ssl") and not getattr(self, "_local_addr_infos", True)
-        if request is None or len(arguments) != 1 or len(addresses) != 1 or not is_plain:
-            return await super()._wrap_create_connection(*arguments, **options)
-        host, port = addresses[0][4][:2]
-        try:
-            return await asyncio.get_running_loop().create_connection(arguments[0], host, port)
-        except OSError as error:
-            raise options.get("client_error", aiohttp.ClientConnectorError)(request.connection_key, error) from error
-
-
-class _AbortingConnector(_Connector):
+class _AbortingConnector(aiohttp.TCPConnector):
     """Ends each connection with its request, and does not wait for the server's part in closing it.
 
     A graceful TLS shutdown waits for the server's ``close_notify``, and only then does the event loop close the socket.
@@ -90,7 +64,7 @@ def open_session(
         idle_seconds: How long such a connection stays open without a request.
         resolver: Looks up host names. By default each request asks the system.
     """
-    connector_class = _Connector if keep_alive else _AbortingConnector
+    connector_class = aiohttp.TCPConnector if keep_alive else _AbortingConnector
     connector = connector_class(
         limit=0,
         force_close=not keep_alive,
@@ -103,7 +77,7 @@ def open_session(
         cookie_jar=aiohttp.DummyCookieJar(),
         auto_decompress=False,
         trust_env=False,  # no proxies, no passwords from ~/.netrc
-        request_class=_HttpRequest,
+        skip_auto_headers=("Accept", "Accept-Encoding", "User-Agent"),
         timeout=aiohttp.ClientTimeout(),
         max_line_size=MAX_FIELD_BYTES,
         max_field_size=MAX_FIELD_BYTES,
