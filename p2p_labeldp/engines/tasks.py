@@ -4,9 +4,10 @@ A task is a function of this package with one picklable argument. Its result mus
 can repeat the tasks of a worker that has died.
 """
 
-import inspect
 import logging
+import operator
 import os
+import pickle
 import signal
 import ssl
 import sys
@@ -23,8 +24,6 @@ CONNECT_SECONDS = 10.0
 _QUEUED_TASKS = 32  # that wait for a worker of Dask; each has a copy of the data, so the others are sent later
 
 _PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
-_CALL = "(exec(source, names := {}), names['_on_worker'](*arguments))[1]"
-"""Expression that a worker evaluates. Dask would send a function as bytecode, which crashes another Python version."""
 
 _log = logging.getLogger(__name__)
 
@@ -92,7 +91,8 @@ def _on_dask[Item, Result](
     work: Callable[[Item], Result], items: Sequence[Item], address: str, ordered: bool
 ) -> Generator[Result]:
     distributed = import_dask(address)
-    import cloudpickle as pickle  # it also sends a class that was defined in a notebook
+    import cloudpickle  # it also sends a class that was defined in a notebook
+    from dask.task_spec import Task
 
     try:
         client = distributed.Client(address, timeout=CONNECT_SECONDS, set_as_default=False)
@@ -105,12 +105,12 @@ def _on_dask[Item, Result](
     with client:
         if not client.nthreads():
             _log.warning("the scheduler has no worker yet; waiting for one: dask worker %s", address)
-        source = inspect.getsource(_on_worker)
-        pickled_work = pickle.dumps(work)
-        calls = (
-            {"source": source, "arguments": (__version__, _PYTHON, pickled_work, pickle.dumps(item))} for item in items
+        # The task itself loads the function. If Dask did, a worker without this package would exit, and we would wait.
+        call = (Task(None, pickle.loads, pickle.dumps(_on_worker)), __version__, _PYTHON, cloudpickle.dumps(work))
+        futures = (
+            client.submit(operator.call, *call, cloudpickle.dumps(item), pure=False, priority=-number)
+            for number, item in enumerate(items)
         )
-        futures = (client.submit(eval, _CALL, call, pure=False, priority=-number) for number, call in enumerate(calls))
         for future in list(futures) if ordered else _as_completed(distributed, client, futures):
             try:
                 worker_version, worker_python, result = future.result()
@@ -119,6 +119,8 @@ def _on_dask[Item, Result](
             except CancelledError as exc:
                 raise TransportError(f"the scheduler at {address} has gone") from exc
             except ModuleNotFoundError as exc:
+                if exc.name == "p2p_labeldp":
+                    raise _other_version("no p2p-labeldp") from exc
                 remedy = "install it on all workers, or give your own mechanism as FILE.py:NAME, which is sent to them"
                 raise ConfigurationError(f"a worker has no module {exc.name!r}; {remedy}", field="dask") from exc
             except ConfigurationError as exc:
@@ -131,12 +133,13 @@ def _on_dask[Item, Result](
                     f"a worker has Python {worker_python}; use {_PYTHON} on all workers", field="dask"
                 )
             if worker_version != __version__:
-                installed = f"p2p-labeldp {worker_version}" if worker_version else "no p2p-labeldp"
-                raise ConfigurationError(
-                    f"a worker has {installed}; install {__version__} on all workers", field="dask"
-                )
+                raise _other_version(f"p2p-labeldp {worker_version}")
             future.release()
-            yield pickle.loads(result)
+            yield pickle.loads(result)  # noqa: S301  from the user's own workers
+
+
+def _other_version(installed: str) -> ConfigurationError:
+    return ConfigurationError(f"a worker has {installed}; install {__version__} on all workers", field="dask")
 
 
 def _as_completed(distributed: Any, client: Any, futures: Iterator[Any]) -> Iterator[Any]:
@@ -151,18 +154,10 @@ def _as_completed(distributed: Any, client: Any, futures: Iterator[Any]) -> Iter
 def _on_worker(version: str, python: str, work: bytes, item: bytes) -> tuple[str, str, bytes]:
     """Returns a worker's versions of this package and of Python, and the result of the task if both are right.
 
-    This function travels as text, and the task as bytes. So the scheduler does not need this package. Each task makes
-    the comparison, because Dask's ``get_versions`` would miss a worker that joins later.
+    The task travels as bytes, which are opened only then, because a class of a notebook is sent as bytecode, and that
+    crashes another Python. Each task makes the comparison, because Dask's ``get_versions`` would miss a worker that
+    joins later. This function travels by its name, so every version must have it here, with these parameters.
     """
-    import importlib
-    import pickle
-    import sys
-
-    try:
-        found = importlib.import_module("p2p_labeldp").__version__  # the worker's own copy, of any version
-    except ImportError, AttributeError:
-        found = ""
-    running = f"{sys.version_info.major}.{sys.version_info.minor}"
-    if (found, running) != (version, python):
-        return found, running, b""
-    return found, running, pickle.dumps(pickle.loads(work)(pickle.loads(item)))  # noqa: S301  sent by the user's client
+    if (version, python) != (__version__, _PYTHON):
+        return __version__, _PYTHON, b""
+    return version, python, pickle.dumps(pickle.loads(work)(pickle.loads(item)))  # noqa: S301  sent by the user's client
