@@ -173,7 +173,7 @@ def test_a_table_of_ones_own(run):
 
 def test_doctor_says_what_it_does_not_know(run):
     said = run("doctor")
-    assert ("memory       unknown\n" in said) == (SYSTEM == "darwin")
+    assert "GB left" in said
     assert ("accuracy unknown" in said) == (SYSTEM != "linux")
     assert ("sharing      the peers share" in said) == (SYSTEM != "linux")
     run("doctor --peers 455 --json")

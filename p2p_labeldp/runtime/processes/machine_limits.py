@@ -1,8 +1,8 @@
 """Reads the resources of this computer or container: memory, processes, open files, cores and the quality of its clock.
 
-They come from files of the Linux kernel. The limits of a container are in its control group (version 1 or 2) or in a
-parent group; the part that is in use is subtracted. ``root`` replaces ``/`` in tests. Windows tells only its free
-memory, and on macOS most of them are unknown.
+psutil knows the free memory of the computer, and Python the cores that this process may use. Neither knows the limits
+of a container. These are in its control group (version 1 or 2) or in a parent group, so they are read from the files of
+the Linux kernel, and the part that is in use is subtracted. ``root`` replaces ``/`` in tests.
 """
 
 import ctypes
@@ -59,7 +59,7 @@ class MachineLimits:
 
 def read(root: Path = _ROOT) -> MachineLimits:
     """Reads the current limits."""
-    memory = [(_available_memory(root), "machine"), *_read_cgroup_memory(root)]
+    memory = [(free_memory(), "machine"), *_read_cgroup_memory(root)]
     processes = [(_startable_processes(root), "machine"), *_read_cgroup_processes(root)]
     least, of = min(((n, of) for n, of in memory if n is not None), default=(None, "unknown"))
     fewest, fewest_of = min(((n, of) for n, of in processes if n is not None), default=(None, "unknown"))
@@ -78,7 +78,12 @@ def read(root: Path = _ROOT) -> MachineLimits:
 
 def free_memory() -> int | None:
     """Returns the bytes of memory that are free on this computer, if that is known."""
-    return _available_memory(_ROOT)
+    import psutil  # here, because a peer is installed without it
+
+    try:
+        return int(psutil.virtual_memory().available)
+    except OSError:  # a sandbox can hide /proc
+        return None
 
 
 def idle_cores() -> int:
@@ -109,14 +114,6 @@ def _read_number(file: Path, pattern: str = r"^(\d+)") -> int | None:
     """Returns the first number in a line of a file that fits the pattern. None if there is none, or no limit."""
     found = re.search(pattern, _read_text(file), re.M)
     return int(found[1]) if found and int(found[1]) < _V1_UNLIMITED else None
-
-
-def _available_memory(root: Path) -> int | None:
-    if sys.platform == "win32" and root == _ROOT:
-        status = (ctypes.c_uint64 * 8)(64)  # MEMORYSTATUSEX: its size, then total and free physical memory, and more
-        return int(status[2]) if ctypes.windll.kernel32.GlobalMemoryStatusEx(status) else None
-    kilobytes = _read_number(root / "proc/meminfo", r"^MemAvailable:\s+(\d+) kB")
-    return None if kilobytes is None else 1024 * kilobytes
 
 
 def _startable_processes(root: Path) -> int | None:
@@ -182,7 +179,7 @@ def _read_cgroup_processes(root: Path) -> list[tuple[int, str]]:
 
 
 def _usable_cores(root: Path) -> float:
-    cores = float(len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1)
+    cores = float(os.process_cpu_count() or 1)
     for group in _control_groups(root, "cpu"):
         quota = _read_number(group / "cpu.max") or _read_number(group / "cpu.cfs_quota_us")  # "max" and -1 mean none
         period = _read_number(group / "cpu.max", r" (\d+)") or _read_number(group / "cpu.cfs_period_us")

@@ -2,17 +2,17 @@
 
 from types import SimpleNamespace
 
+import psutil
 import pytest
 from support.features import needs
 
 from p2p_labeldp.runtime.processes import machine_limits
 
-MEMINFO = "MemTotal:       24684084 kB\nMemFree:        1 kB\nMemAvailable:   8000000 kB\n"
 GB = 10**9
 
 
 @pytest.fixture
-def machine(tmp_path):
+def machine(tmp_path, monkeypatch):
     """A computer without control groups. ``put`` adds files."""
 
     def put(path, text):
@@ -20,7 +20,7 @@ def machine(tmp_path):
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(text)
 
-    put("proc/meminfo", MEMINFO)
+    monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(available=8 * GB))
     put("proc/sys/kernel/pid_max", "32768\n")
     put("proc/sys/kernel/threads-max", "192730\n")
     put("proc/loadavg", "1.00 1.00 1.00 3/768 4711\n")
@@ -32,7 +32,7 @@ def machine(tmp_path):
 def test_without_control_groups_the_computer_sets_the_limits(machine, monkeypatch):
     monkeypatch.setattr(machine_limits.os, "geteuid", lambda: 0)
     found = machine.read()
-    assert (found.memory, found.memory_of) == (8000000 * 1024, "machine")
+    assert (found.memory, found.memory_of) == (8 * GB, "machine")
     assert (found.processes, found.processes_of) == (32768 - 768, "machine")
 
 
@@ -108,7 +108,8 @@ def test_an_exceeded_limit_leaves_zero(machine):
     assert machine.read().memory == 0
 
 
-def test_unreadable_limits_are_none(tmp_path):
+def test_unreadable_limits_are_none(tmp_path, monkeypatch):
+    monkeypatch.setattr(psutil, "virtual_memory", (tmp_path / "meminfo").read_text)
     found = machine_limits.read(tmp_path)
     assert found.memory is None
     assert found.processes_of in ("unknown", "machine")
@@ -116,7 +117,7 @@ def test_unreadable_limits_are_none(tmp_path):
 
 def test_the_limits_of_this_computer_can_be_read():
     found = machine_limits.read()
-    assert found.memory is None or found.memory > 0
+    assert found.memory > 0
     assert found.descriptors is None or found.descriptors > 0
     assert found.addresses > 1000
     assert found.cores > 0
