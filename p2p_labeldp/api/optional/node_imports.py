@@ -176,7 +176,7 @@ def generators() -> list[_RandomSource]:
 
     A generator of NumPy keeps its state in a bit generator, and spawns others from a seed sequence.
     """
-    built_in = [vars(random)["_inst"], np.random.mtrand._rand._bit_generator]
+    built_in = [vars(random)["getstate"].__self__, np.random.get_bit_generator()]
     created = (value for value in gc.get_objects() if issubclass(type(value), _RandomSource))
     seedable = (source for source in created if not isinstance(source, random.SystemRandom))
     return [*built_in, *(source for source in seedable if source not in built_in)]

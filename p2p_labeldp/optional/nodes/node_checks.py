@@ -4,13 +4,12 @@ import difflib
 import inspect
 import operator
 import reprlib
-import sys
 from collections.abc import Callable
 from functools import partial, reduce
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any, get_args
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, find_caller
 from p2p_labeldp.optional.nodes.node_codec import NodeCodec
 from p2p_labeldp.runtime.codec import Done, Message, Refusal
 from p2p_labeldp.user_io.signatures import signature
@@ -92,10 +91,9 @@ class Callback:
         try:
             self.check(function)
         except ConfigurationError as mistake:
-            frame = sys._getframe()
-            while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("p2p_labeldp."):
-                frame = frame.f_back
-            mistake.add_note(f'It was given in file "{frame.f_code.co_filename}", line {frame.f_lineno}.')
+            caller, _ = find_caller(inspect.currentframe())
+            if caller is not None:
+                mistake.add_note(f'It was given in file "{caller.f_code.co_filename}", line {caller.f_lineno}.')
             return partial(_raise, mistake)
         return function
 
