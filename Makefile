@@ -1,4 +1,4 @@
-PYTHON ?= python3
+PYTHON ?= sh .ci/python
 VENV ?= .venv
 BIN := $(VENV)/bin
 UV := .venv-uv/bin/uv

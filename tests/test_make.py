@@ -1,8 +1,11 @@
 """``make.py`` installs only wheels, and says what it does if one is missing. pip's answers are from real runs."""
 
 import importlib.util
+import os
 import re
+import shutil
 import subprocess
+import sys
 from unittest.mock import Mock
 
 import pytest
@@ -104,3 +107,23 @@ def test_the_same_pythons_are_promised_everywhere(make):
     assert list(make.PYTHONS) == PYTHONS
     for page in ("README.md", "docs/guide/tutorial.md"):
         assert f"Python {' or '.join(PYTHONS)}" in (ROOT / page).read_text(encoding="utf-8")
+
+
+# Like pyenv's, this python3 starts only an installed version, which is that of .python-version unless one is chosen.
+SHIM = """\
+version=${PYENV_VERSION:-$(cat .python-version)}
+case " $INSTALLED " in *" $version "*) echo "$version $*" ;; *) exit 127 ;; esac
+"""
+
+
+@pytest.mark.skipif(sys.platform == "win32" or not shutil.which("make"), reason="needs make and a shell")
+@pytest.mark.parametrize(
+    ("installed", "started"), [("3.14 3.15", "3.14"), ("3.14", "3.14"), ("3.15 global", "3.15"), ("global", "global")]
+)
+def test_make_finds_a_python_whichever_pyenv_has(tmp_path, installed, started):
+    for name, text in {"python3": SHIM, "pyenv": "echo global"}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{text}")
+        (tmp_path / name).chmod(0o755)
+    settings = {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}", "INSTALLED": installed}
+    said = subprocess.check_output(["make", "demo"], cwd=ROOT, env=settings, text=True)
+    assert said == f"{started} make.py demo\n"
