@@ -141,7 +141,7 @@ def _skip_without_dp_accounting():
     """Skips a test at the moment when the package would refuse to go on without that library."""
     with pytest.MonkeyPatch.context() as patch:
         if not library.is_installed():
-            patch.setattr(library, "require", functools.partial(pytest.skip, library.MISSING))
+            patch.setattr(library, "require", functools.partial(pytest.skip, library.about_missing()))
         yield
 
 

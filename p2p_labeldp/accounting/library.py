@@ -7,14 +7,25 @@ No other accounting takes its place, because the same settings would then give o
 ``verify`` could not recalculate a guarantee.
 """
 
+import shlex
+import sys
 from importlib import invalidate_caches
 from importlib.util import find_spec
 
 MODULE = "dp_accounting"
-MISSING = (
-    "private updates and totals of several releases need the package dp-accounting; install it with"
-    " `pip install --no-deps absl-py dp-accounting==0.6.0`"
-)
+
+
+def about_missing() -> str:
+    """Says how to install the library. It names this Python, because a bare ``pip`` can be that of another one."""
+    python = shlex.quote(sys.executable)
+    if sys.platform == "win32":
+        python = f'"{sys.executable}"' if " " in sys.executable else sys.executable
+    has_pip = find_spec("pip") is not None  # an environment of uv has none
+    install = f"{python} -m pip install" if has_pip else f"uv pip install --python {python}"
+    return (
+        "private updates and totals of several releases need the package dp-accounting; install it with"
+        f" `{install} --no-deps absl-py dp-accounting==0.6.0`"
+    )
 
 
 def is_installed() -> bool:
@@ -30,4 +41,4 @@ def require() -> None:
     It is no ``ConfigurationError``, because callers take that for a fault of a setting or of a signed guarantee.
     """
     if not is_installed():
-        raise ModuleNotFoundError(MISSING, name=MODULE)
+        raise ModuleNotFoundError(about_missing(), name=MODULE)

@@ -1,5 +1,6 @@
 """Without dp-accounting, rounds of labels work. Whatever needs it says so in one line, before anything is released."""
 
+import shlex
 import sys
 from pathlib import Path
 
@@ -51,7 +52,7 @@ def _without_the_library(monkeypatch, tmp_path):
 def test_a_command_names_the_remedy_and_writes_nothing(capsys, command):
     assert main(command) == 2
     out, err = capsys.readouterr()
-    assert (out, err.splitlines()[-1]) == ("", f"p2p-labeldp: {library.MISSING}")
+    assert (out, err.splitlines()[-1]) == ("", f"p2p-labeldp: {library.about_missing()}")
     assert not Path("out").exists()
 
 
@@ -60,7 +61,7 @@ def test_a_users_accountant_refuses_a_release_that_it_could_not_add_up(monkeypat
     spent = Accountant(budget=budget)
     release_labels(X, Y, mechanism="uniform_rr", accountant=spent)
     monkeypatch.setattr("p2p_labeldp.experiment.central_release.play", lambda *_, **__: pytest.fail("released"))
-    with pytest.raises(ModuleNotFoundError, match="pip install --no-deps"):
+    with pytest.raises(ModuleNotFoundError, match="--no-deps absl-py dp-accounting"):
         release_labels(X, Y, mechanism="uniform_rr", accountant=spent)
     assert spent.epsilon(1e-5) == pytest.approx(1.0)
 
@@ -68,7 +69,7 @@ def test_a_users_accountant_refuses_a_release_that_it_could_not_add_up(monkeypat
 def test_a_classifier_is_fitted_twice_and_only_its_total_is_refused():
     classifier = LabelDPClassifier(mechanism="uniform_rr", epsilon=1.234).fit(X, Y).fit(X, Y)
     assert len(classifier.accountant_.parts) == 2
-    with pytest.raises(ModuleNotFoundError, match="pip install --no-deps"):
+    with pytest.raises(ModuleNotFoundError, match="--no-deps absl-py dp-accounting"):
         classifier.accountant_.epsilon(1e-5)
 
 
@@ -81,7 +82,14 @@ def test_a_private_round_of_labels_is_run_verified_and_reported(kind):
     assert main(["report", "out"]) == 0
 
 
-def test_the_remedy_installs_the_tested_version_and_stands_in_the_manual():
-    command = library.MISSING.split("`")[1]
-    assert command.endswith(pinned_versions("tests/versions.txt", python_full_version="3.11.0")["dp-accounting"])
-    assert command in (ROOT / "docs/reference/platforms.md").read_text(encoding="utf-8")
+@pytest.mark.parametrize(
+    ("pip", "start"), [(object(), "{} -m pip install"), (None, "uv pip install --python {}")], ids=["pip", "uv"]
+)
+def test_the_remedy_installs_the_tested_version_for_this_python_and_stands_in_the_manual(monkeypatch, pip, start):
+    monkeypatch.setattr(library, "find_spec", lambda _name: pip)
+    monkeypatch.setattr(sys, "executable", "/my work/python")
+    tested = pinned_versions("tests/versions.txt", python_full_version="3.14.0")["dp-accounting"]
+    packages = f"--no-deps absl-py dp-accounting=={tested}"
+    command = library.about_missing().split("`")[1]
+    assert shlex.split(command) == shlex.split(f"{start.format(repr(sys.executable))} {packages}")
+    assert packages in (ROOT / "docs/reference/platforms.md").read_text(encoding="utf-8")
