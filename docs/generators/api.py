@@ -27,9 +27,10 @@ effect gets a `UserWarning` with its name, and so do a column that the model doe
 The note on [columns that the clusters mix](../guide/tables.md#columns-that-the-clusters-mix) is not a warning. It goes
 once to the logger `p2p_labeldp.experiment.mixed_columns`, which prints it unless you raise its level to `ERROR`.
 
-The results of `simulate`, `open_round` and `federate` keep the order of your `classes`, but other libraries assume
-sorted ones. So these results have the method `as_classifier()`. It returns a `SavedClassifier`, as `load_model` does,
-whose classes are sorted and have the type of `y`. All these models find the columns of a frame by their names, and
+The results of `simulate`, `open_round` and `federate` have their classes in the order of `np.unique(y)`, or in that of
+your `classes`. Other libraries assume sorted ones, so a result with unsorted classes refuses `predict_proba`. Its
+method `as_classifier()` returns a `SavedClassifier`, as `load_model` does, whose classes are sorted and have the type
+of `y`. All these models find the columns of a frame by their names, and
 those of an array by their order in the training table. Their `score` leaves out rows without a label, and
 refuses a label that is none of the classes.
 """

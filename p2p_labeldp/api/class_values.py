@@ -55,6 +55,15 @@ def as_given(names: Sequence[str], y: npt.ArrayLike, classes: Sequence[Any] | No
     return array
 
 
+def ascending(values: npt.ArrayLike) -> list[int]:
+    """Returns the indices of the classes in the order of ``np.unique``, or in their own if they cannot be compared."""
+    array = np.asarray(values)
+    try:
+        return np.argsort(array, kind="stable").tolist()
+    except TypeError:
+        return list(range(len(array)))
+
+
 def distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], npt.NDArray[np.int64]]:
     """Returns the different values in ascending order, and the index of each given value among them."""
     array = np.asarray(values)

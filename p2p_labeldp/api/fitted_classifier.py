@@ -4,21 +4,18 @@ These libraries assume, without checking it, that ``classes_`` is sorted and has
 ``["well", "ill"]``, for example, the scorer ``roc_auc`` takes the last column of ``predict_proba`` for the scores of
 "well", and reports 0.1 for a model whose AUC is 0.9.
 
-The model of ``load_model`` follows that convention. The results of ``simulate``, ``open_round`` and ``federate`` cannot
-adopt it: programs rely on the order of their argument ``classes``, as in ``predict_proba(X)[:, 1]``, and would silently
-get the other class. So their method ``as_classifier`` returns a model like that of ``load_model``, and a result that
-departs from the convention refuses the libraries that would misread it.
+The model of ``load_model`` follows that convention, and so does a result whose classes were taken from ``y``. But a
+result keeps any order that it was given or stored with, because its reports are indices into its classes. If that
+order is not sorted, it refuses ``predict_proba``, and ``as_classifier`` returns a model like that of ``load_model``.
+Sorting the columns instead would silently give the other class to a program that takes ``predict_proba(X)[:, 1]``.
 """
 
-import sys
-from pathlib import PurePath
+import reprlib
 from typing import Any, NoReturn, Self
 
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError, find_caller
-
-_FOLDERS_OF_LIBRARIES = frozenset({"site-packages", "dist-packages"})
+from p2p_labeldp.errors import ConfigurationError
 
 
 class FittedClassifier:
@@ -61,19 +58,12 @@ class ResultWithModel(FittedClassifier):
         """Returns whether ``classes_`` has the type of the labels with which its user will compare them."""
         return True
 
-    def _refuse_scores_to_a_library(self) -> None:
-        """Refuses an installed package that would misread ``predict_proba``.
-
-        Libraries such as MAPIE never ask for the tags. They only call that method as the user's own program does, so
-        nothing but the place of the calling code tells the two apart.
-        """
-        caller, _ = find_caller(sys._getframe())
-        if caller is None or _FOLDERS_OF_LIBRARIES.isdisjoint(PurePath(caller.f_code.co_filename).parts):
-            return
+    def _refuse_unsorted_scores(self, classes: npt.NDArray[Any]) -> None:
+        """Refuses columns that a library would misread. Some libraries, such as MAPIE, never ask for the tags."""
         if not self._has_sorted_classes():
             raise ConfigurationError(
-                f"they are not sorted, which libraries assume, so {caller.f_globals.get('__name__')} could compute"
-                " wrong figures; give it result.as_classifier() in place of the result",
+                f"{reprlib.repr(classes.tolist())} are not sorted as libraries assume; call"
+                " result.as_classifier().predict_proba, whose columns follow its sorted classes_",
                 field="classes",
             )
 

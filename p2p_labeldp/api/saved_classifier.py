@@ -101,7 +101,10 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
         return class_values.accuracy(self.saved.reading.classes, predicted, y, sample_weight)
 
     def _label_values(self) -> npt.NDArray[Any]:
-        return class_values.as_pandas_reads(self.saved.reading.classes) if self.values is None else self.values
+        if self.values is not None:
+            return self.values
+        names = self.saved.reading.classes
+        return np.array(names) if self.saved.has_text_classes else class_values.as_pandas_reads(names)
 
     @own_errors
     def _scores(self, X: Any) -> Floats:

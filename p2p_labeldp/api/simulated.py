@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 class Simulated(Tabular, ResultWithModel):
     """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
 
-    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
-    each cluster.
+    Its classes are in the order of ``np.unique(y)``, or in that of your ``classes``. If they are not sorted, only
+    ``as_classifier()`` has ``predict_proba``. ``frame()`` has a row for each cluster.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
@@ -133,10 +133,10 @@ class Simulated(Tabular, ResultWithModel):
         says which method was used.
 
         Raises:
-            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities. It is also raised if an
-                installed package calls this method and the classes are not sorted; give it ``as_classifier()``.
+            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities. It is also raised if the
+                classes are not sorted; use ``as_classifier()`` then.
         """
-        self._refuse_scores_to_a_library()
+        self._refuse_unsorted_scores(self.classes_)
         model = self._require_model()
         if not hasattr(model, "predict_proba"):
             raise ConfigurationError(

@@ -2,6 +2,7 @@
 
 import reprlib
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal, cast
 
@@ -81,7 +82,7 @@ def simulate(
             its name or path. The other arguments replace the values of a configuration, but their defaults do
             not. A saved run also keeps its engine.
         label: Name of the table's column that has the private labels.
-        classes: The label space. Default: the values in ``y``, which makes public that they occur.
+        classes: The label space. Default: ``np.unique(y)``, which makes public that these values occur.
         peers: Number of rows that become peers. Default: all that are not held out.
         epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows. Default: 1.
         flip: Probability that a peer flips its label, the same in every cluster, in place of ``epsilon``.
@@ -174,6 +175,10 @@ def simulate(
 
     # Build the configuration from the data and the arguments.
     request = source.request(changes, "run", JobListener(), classes=classes, groups=groups, seed=run_seed)
+    if y is not None and request.table is not None and classes is None:
+        # A table sorts its classes by their names, and so puts the text "2" before "10", unlike NumPy.
+        order = class_values.ascending(class_values.as_given(request.table.label_space.classes, y, None))
+        request = replace(request, table=request.table.with_classes_in(order))
     resolved, table = request.settings, request.table
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)

@@ -58,7 +58,8 @@ class SavedModel:
     ``arrays`` has the ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
     reported; and the fitted parameters. A risk model can have ``term_*``. With two classes it has ``risk_*``. With
     more it has ``recalibrated``, and also ``class_*`` unless the calibration is part of its linear weights. A model
-    from private updates has ``longest``, the norm to which standardised rows are clipped.
+    from private updates has ``longest``, the norm to which standardised rows are clipped, and can have
+    ``text_classes``.
     """
 
     reading: TableReading
@@ -70,6 +71,11 @@ class SavedModel:
         if "risk_slope" not in self.arrays:
             return None
         return Calibration(**{field.name: self.arrays[f"risk_{field.name}"].item() for field in fields(Calibration)})
+
+    @property
+    def has_text_classes(self) -> bool:
+        """Whether a program gave the classes as texts, although they look like numbers."""
+        return "text_classes" in self.arrays
 
     @property
     def knows_others(self) -> bool:

@@ -26,6 +26,7 @@ from p2p_labeldp.optional.updates.shared_result import Finished, SharedResult
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.results import run_directory
+from p2p_labeldp.results.saved_model import SavedModel
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.tabular import Tabular
@@ -42,8 +43,8 @@ if TYPE_CHECKING:
 class FederatedModel(Tabular, ResultWithModel):
     """Result of ``federate``: a model from rounds of private updates, with its guarantees.
 
-    It keeps the order of your ``classes``, so give other libraries its ``as_classifier()``. ``frame()`` has a row for
-    each adversary.
+    Its classes are in the order of ``np.unique(y)``, or in that of your ``classes``. If they are not sorted, only
+    ``as_classifier()`` has ``predict_proba``. ``frame()`` has a row for each adversary.
 
     Args:
         run: The finished run. It holds no protected row.
@@ -86,7 +87,7 @@ class FederatedModel(Tabular, ResultWithModel):
         keys: Keys | None = None,
         manifest: bytes | None = None,
     ) -> FederatedModel:
-        """Wraps a finished run. ``classes`` are the values that ``predict`` returns, by default their names.
+        """Wraps a finished run. ``classes`` are the values that ``predict`` returns, by default as in ``load``.
 
         ``save`` signs with the learner's ``keys``, and adds its signed ``manifest``.
         """
@@ -103,7 +104,7 @@ class FederatedModel(Tabular, ResultWithModel):
             accountant.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=seeded)
         elif reports:  # only the noise in the reports protects against readers of the models
             accountant.record(PureRelease(mechanism="updates", level=epsilon, times=reports), seeded=seeded)
-        values = np.array(run.model.reading.classes if classes is None else classes)
+        values = np.array(_values(run.model) if classes is None else classes)
         model = cls(run=run, classes_=values, accountant=accountant, notes=tuple(notes), warnings=tuple(warnings))
         return replace(model, _keys=keys, _manifest=manifest)
 
@@ -115,7 +116,8 @@ class FederatedModel(Tabular, ResultWithModel):
         Args:
             directory: The directory of the run.
             classes: The values that ``predict`` returns, in the saved order. The files hold only strings, so by default
-                they are numbers or booleans if all parse as such, and otherwise strings.
+                they are numbers or booleans if all parse as such, and otherwise strings. Strings such as "10" and "2",
+                which would sort differently as numbers, stay strings.
 
         Raises:
             ConfigurationError: The directory holds no run of private updates, or does not pass the command ``verify``.
@@ -126,7 +128,7 @@ class FederatedModel(Tabular, ResultWithModel):
         if classes is not None and [normalised(cell_text(value)) for value in classes] != list(map(normalised, texts)):
             raise ConfigurationError(f"the model has the classes {', '.join(texts)}, in this order", field="classes")
         notes = [updates_summary.unprotected(run.result), *run.result.notes]
-        return replace(cls.of(run, classes=_values(texts) if classes is None else classes, notes=notes), _files=files)
+        return replace(cls.of(run, classes=classes, notes=notes), _files=files)
 
     @property
     def result(self) -> SharedResult:
@@ -140,10 +142,9 @@ class FederatedModel(Tabular, ResultWithModel):
         gets the median, with a warning if the unprotected rows had no gaps in its column.
 
         Raises:
-            ConfigurationError: An installed package calls this method and the classes are not sorted; give it
-                ``as_classifier()``.
+            ConfigurationError: The classes are not sorted; use ``as_classifier()`` then.
         """
-        self._refuse_scores_to_a_library()
+        self._refuse_unsorted_scores(self.classes_)
         return self._scores(X)
 
     @own_errors
@@ -190,7 +191,8 @@ class FederatedModel(Tabular, ResultWithModel):
         origins = (lambda _config: self._origins) if self._origins else None
         with renaming_field({"--out": "directory"}), run_directory.claimed(directory, origins=origins) as claimed:
             if self._files is None:
-                saved_run.save(self.run, claimed, keys=self._keys, manifest=self._manifest)
+                run = replace(self.run, model=_noting_texts(self.run.model, self.classes_))
+                saved_run.save(run, claimed, keys=self._keys, manifest=self._manifest)
             else:
                 claimed.write_files(self._files)
 
@@ -215,8 +217,19 @@ class FederatedModel(Tabular, ResultWithModel):
         return html_of(updates_table.of_shared(self.result, reader=advice.in_python))
 
 
-def _values(texts: Sequence[str]) -> Sequence[Any]:
+def _noting_texts(model: SavedModel, classes: npt.NDArray[Any]) -> SavedModel:
+    """Notes that the classes are texts, if reading them back as numbers would change the order of the columns."""
+    read_back = class_values.as_pandas_reads(model.reading.classes)
+    if classes.dtype.kind != "U" or np.array_equal(np.argsort(classes), np.argsort(read_back)):
+        return model
+    return replace(model, arrays={**model.arrays, "text_classes": np.array(True)})
+
+
+def _values(model: SavedModel) -> Sequence[Any]:
     """Parses the names of classes as booleans or numbers if possible, and otherwise returns the strings."""
+    texts = model.reading.classes
+    if model.has_text_classes:
+        return texts
     if set(texts) == {"False", "True"}:
         return [text == "True" for text in texts]
     for kind in (int, float):

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
-from p2p_labeldp.api import release_checks
+from p2p_labeldp.api import class_values, release_checks
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, own_errors
 from p2p_labeldp.api.chosen_data import DataArguments, Frame, data_arguments, kept_in, without_left_out
@@ -140,7 +140,7 @@ def federate(
             and 0 for a built-in data set.
         random_state: Another name of ``seed``.
         settings: Values of the configuration by their keys: ``{"updates.rounds": 50}``.
-        classes: The classes. Default: those of the unprotected rows.
+        classes: The classes. Default: those of the unprotected rows, in the order of ``np.unique``.
         public: Features and labels that need no protection, as a pair. No row of ``X`` is then held out.
         epsilon: Target of the central epsilon, ``updates.central_epsilon``. Default: as configured, or 2.
 
@@ -254,7 +254,10 @@ class _CallerRows:
         )
         if resolved.seed is None:
             release_checks.check_copies(source.X, source.y, keep=config.data.keep)
-        return own, values
+        if self.classes is not None:
+            return own, values
+        order = class_values.ascending(values)
+        return own.with_classes_in(order), [values[index] for index in order]
 
 
 def _request(

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+import msgspec
 import numpy as np
 import numpy.typing as npt
 
@@ -67,6 +68,16 @@ class UserTable:
     def worded_notes(self) -> tuple[str, ...]:
         """The ``notes`` with their words for each reader; see ``remedies``."""
         return worded_notes(self.notes, self.findings)
+
+    def with_classes_in(self, order: Sequence[int]) -> UserTable:
+        """Returns the same table with its classes in another order, which is given by their present indices."""
+        classes = tuple(self.label_space.classes[index] for index in order)
+        return replace(
+            self,
+            labels=np.argsort(order).astype(np.uint8)[self.labels],
+            label_space=LabelSpace(classes=classes),
+            reading=self.reading and msgspec.structs.replace(self.reading, classes=classes),
+        )
 
     def with_groups(self, groups: npt.NDArray[np.int64], names: Sequence[Any], column: str | None = None) -> UserTable:
         """Returns the table with a group for each row, as an index into the ``names``."""

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
 
+import msgspec
 import numpy as np
 import numpy.typing as npt
 
@@ -61,6 +62,14 @@ class TableSplit:
     remarks: tuple[Finding, ...] = ()
     findings: tuple[Finding, ...] = ()
     left_out: tuple[str, ...] = ()
+
+    def with_classes_in(self, order: Sequence[int]) -> TableSplit:
+        """Returns the same rows with their classes in another order, which is given by their present indices."""
+        public, new_index = self.public, np.argsort(order).astype(np.uint8)
+        reading = msgspec.structs.replace(public.reading, classes=tuple(public.reading.classes[old] for old in order))
+        labels = tuple(new_index[list(public.labels)].tolist())
+        public = msgspec.structs.replace(public, reading=reading, labels=labels)
+        return replace(self, public=public, labels=new_index[self.labels])
 
     @property
     def notes(self) -> list[str]:
