@@ -3,12 +3,13 @@
 ``pickles.zip`` was written from invented rows and bundled data sets: in ``stored-0.4.0/`` by commit e5d9c479, in
 ``stored-0.7.0/`` by 36fca79b, in ``stored-0.8.0/`` by 6f36965f, in ``stored-0.9.0/`` by 18a044dd, in
 ``stored-0.10.0/`` by 45e922a0, in ``stored-0.11.0/`` by c332e496, in ``stored-0.12.0/`` by cc590bff, in
-``stored-0.13.0/`` by 4cc65644, in ``stored-0.14.0/`` by 5b8171f4, and in ``stored-0.15.0/`` by 953f436d. Never
-regenerate them.
+``stored-0.13.0/`` by 4cc65644, in ``stored-0.14.0/`` by 5b8171f4, in ``stored-0.15.0/`` by 953f436d, and in
+``stored-0.16.0/`` by b62757fd. Never regenerate them.
 
     NAME.pickle         what the function or method NAME returned; a suffix says how it was called
     error-NAME.pickle   an exception; from 0.15.0 on
     predictions.json    for each model, some rows and what it predicted for them
+    scores.json         for each model, its classes and its ``predict_proba`` of these rows; from 0.16.0 on
     fields.json         the fields that each pickled dataclass had
 
 If a new field makes one of these tests fail, see ``p2p_labeldp/user_io/added_fields.py``.
@@ -33,17 +34,19 @@ from sklearn.exceptions import InconsistentVersionWarning
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Left
 
 ARCHIVES = {
     version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
-    for version in ("0.4.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0", "0.15.0")
+    for version in (f"0.{minor}.0" for minor in (4, *range(7, 17)))
 }
 PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
 RESULTS = [
     (version, file.stem) for version, files in ARCHIVES.items() for file in files.iterdir() if file.suffix == ".pickle"
 ]
 MODELS = [(version, name) for version, names in PREDICTIONS.items() for name in names]
+SCORES = json.loads((ARCHIVES["0.16.0"] / "scores.json").read_bytes())
 
 
 def unpickled(version, name):
@@ -52,6 +55,11 @@ def unpickled(version, name):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", InconsistentVersionWarning)
         return pickle.loads(data)
+
+
+def rows_of(version, name):
+    rows = PREDICTIONS[version][name]["rows"]
+    return pd.DataFrame(rows) if isinstance(rows, dict) else np.array(rows)
 
 
 def copies_of(result):
@@ -78,11 +86,29 @@ def test_a_result_is_printed_copied_and_pickled_again(version, name):
 def test_a_model_and_its_copies_predict_what_it_did(version, name):
     model = unpickled(version, name)
     stored = PREDICTIONS[version][name]
-    rows = pd.DataFrame(stored["rows"]) if isinstance(stored["rows"], dict) else np.array(stored["rows"])
+    rows = rows_of(version, name)
     for same in [model, *copies_of(model)]:
         assert same.predict(rows).tolist() == stored["predicted"]
     if hasattr(model, "as_classifier"):
         assert list(map(str, model.as_classifier().predict(rows))) == list(map(str, stored["predicted"]))
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("name", SCORES)
+def test_a_model_never_changes_its_columns_in_silence(name):
+    """The suffix ``digits`` has the texts "2" and "10" as classes, and ``unsorted`` has unsorted ``classes=``."""
+    model, rows = unpickled("0.16.0", name), rows_of("0.16.0", name)
+    classes, scores = SCORES[name]["classes"], np.array(SCORES[name]["scores"])
+    assert np.asarray(model.classes_).tolist() == classes
+    if hasattr(model, "as_classifier"):
+        classifier = model.as_classifier()
+        columns = [list(map(str, classes)).index(str(label)) for label in classifier.classes_]
+        assert classifier.predict_proba(rows) == pytest.approx(scores[:, columns], abs=1e-5)
+    try:
+        assert model.predict_proba(rows) == pytest.approx(scores, abs=1e-5)
+    except ConfigurationError as refusal:
+        if classes == sorted(classes) or "as_classifier()" not in str(refusal):
+            raise
 
 
 @pytest.mark.parametrize("version", ARCHIVES)
@@ -137,13 +163,15 @@ def test_a_simulated_survey_keeps_its_columns_its_pools_and_the_shares_of_each_a
         assert (result.columns.public, result.separation, result.pools) == (["travel"], {"travel": 1.0}, [92, 34, 34])
 
 
-def test_an_accountant_keeps_what_was_spent_and_its_budget():
-    spent = unpickled("0.15.0", "accountant")
-    assert spent.epsilon(1e-5) == pytest.approx(1.1671, abs=1e-4)
+@pytest.mark.parametrize(("version", "epsilon"), [("0.15.0", 1.1671), ("0.16.0", 0.7348)])
+def test_an_accountant_keeps_what_was_spent_and_its_budget(version, epsilon):
+    spent = unpickled(version, "accountant")
+    assert spent.epsilon(1e-5) == pytest.approx(epsilon, abs=1e-4)
     assert json.loads(spent.to_json())["budget"] == [30.0, 1e-5]
 
 
-def test_a_classifier_and_its_clone_keep_their_parameters():
-    model = unpickled("0.15.0", "classifier-unfitted")
+@pytest.mark.parametrize("version", ["0.15.0", "0.16.0"])
+def test_a_classifier_and_its_clone_keep_their_parameters(version):
+    model = unpickled(version, "classifier-unfitted")
     for same in [model, clone(model)]:
         assert (same.flip_probability, same.cluster_size, same.adversary, same.keep) == (0.2, 30, "malicious", None)

@@ -47,8 +47,6 @@ def test_a_long_run_remembers_only_its_last_steps():
 
 def test_a_masked_sum_that_has_failed_takes_no_further_step():
     adder = HandDrivenSum().run(silent_from={0: Step.MASKING, 1: Step.MASKING})
-    with pytest.raises(
-        LocalProtocolError, match=r"DEALING .* MASKING -\(too few replies\)-> ENDED$"
-    ):
+    with pytest.raises(LocalProtocolError, match=r"DEALING .* MASKING -\(too few replies\)-> ENDED$"):
         adder.end_step()
     assert adder.failure is Reason.TOO_FEW_SUMMED
