@@ -19,6 +19,7 @@ from p2p_labeldp.randomness import secure
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import is_present
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.wording import as_typed
 
@@ -117,7 +118,7 @@ def secret_in(key: Path) -> bytes:
     """Returns the secret in a key file. A missing one is created, with a warning, because the path may be a mistake."""
     secret_or_id.check_name(str(key), field="key")
     with refusing_path(key, "written", field="key"):
-        if not key.exists():
+        if not is_present(key, field="key"):
             array_warnings.warn([_about_new_key(key)], UserWarning)
             durable_files.create_directory(key.parent, mode=0o700)
             durable_files.create(key, secure().to_hex().encode() + b"\n")

@@ -39,6 +39,8 @@ why="gone, and the keys were used before"
 for party in *; do
   if [ -e $party/state/{STAMP} ]; then
     others="$others $party"
+  elif [ -d $party/state ] && [ ! -x $party/state ]; then  # not gone, only closed to this user; its party checks it
+    others="$others $party"
   elif [ ! -f $party/used ]; then  # Docker puts a directory in the place of a deleted marker
     why="new, and without secrets/$party.used nobody knows whether the keys were used"
     set -- "$@" $party

@@ -19,6 +19,7 @@ from pathlib import Path
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import files_in, is_present
 from p2p_labeldp.user_io.remedies import with_options
 
 STATE_SUFFIX = ".state"
@@ -47,12 +48,12 @@ def override_lost_state_remedy() -> Iterator[None]:
 
 def has_state(key: Path, state: str | Path | None = None) -> bool:
     """Returns whether ``open_beside`` would find a state file, and so would create none."""
-    return os.path.exists(f"{_resolve_key_path(key)}{STATE_SUFFIX}" if state is None else state)
+    return is_present(f"{_resolve_key_path(key)}{STATE_SUFFIX}" if state is None else state, field="--state")
 
 
 def was_used(key: Path) -> bool:
     """Returns whether a state file or the marker of one stands beside the key. Both are found by the key's name."""
-    return has_state(key) or os.path.exists(f"{_resolve_key_path(key)}{USED_SUFFIX}")
+    return has_state(key) or is_present(f"{_resolve_key_path(key)}{USED_SUFFIX}", field="--key")
 
 
 def open_beside(
@@ -73,7 +74,7 @@ def open_beside(
         new_state: Accept another or a new state file, because the key's own is lost.
 
     Raises:
-        ConfigurationError: The key was used with another state file.
+        ConfigurationError: The key was used with another state file, or one of the two files cannot be seen.
     """
     key = _resolve_key_path(key)
     path = Path(f"{key}{STATE_SUFFIX}" if state is None else state)
@@ -81,7 +82,7 @@ def open_beside(
     if marker := os.environ.get(MARKER_VARIABLE):
         _guard_volume(path.parent, Path(marker))
     known = _read_state_id(mark, peer_id)
-    if known is not None and not path.exists() and not new_state:
+    if not is_present(path, field="--state") and known is not None and not new_state:
         raise ConfigurationError(
             f"{str(path)!r} is missing, but the key was used before; " + _LOST_STATE_REMEDY, field="--state"
         )
@@ -107,8 +108,8 @@ def _guard_volume(volume: Path, marker: Path) -> None:
     The ``marker`` is a file outside the volume, which is empty until the first start. If it cannot be written, it can
     also have missed an earlier start, so a volume without a state file is refused too.
     """
-    is_used = marker.is_file() and marker.stat().st_size > 0
-    if is_used and not (volume / STAMP).exists():
+    is_used = is_present(marker, field="--state") and marker.is_file() and marker.stat().st_size > 0
+    if is_used and not is_present(volume / STAMP, field="--state"):
         problem = "the volume of this container is gone, but the keys were used before"
         raise ConfigurationError(f"{problem}. {_DEPLOY_AGAIN}", field="--state")
     if is_used:
@@ -117,7 +118,7 @@ def _guard_volume(volume: Path, marker: Path) -> None:
         _mark_as_used(volume, marker)
     except OSError as exc:
         problem = f"secrets/*.used can't be written ({exc.strerror})"
-        is_new_volume = not any(volume.glob(f"*{STATE_SUFFIX}"))
+        is_new_volume = not files_in(volume, f"*{STATE_SUFFIX}", field="--state")
         if is_new_volume and os.environ.get(MARKER_NEEDED_VARIABLE):
             remedy = _MAKE_WRITABLE if isinstance(exc, PermissionError) else _DEPLOY_AGAIN
             refusal = f"{problem}, so nothing records whether the keys were used. {remedy}"
@@ -143,19 +144,23 @@ def _resolve_key_path(key: Path) -> Path:
 
     The state stays next to the link if it is there already, or if the key is on a read-only volume and was never used.
     """
-    if not key.is_symlink() or any(os.path.exists(f"{key}{suffix}") for suffix in (USED_SUFFIX, STATE_SUFFIX)):
+    if not key.is_symlink() or _has_files_beside(key):
         return key
     target = key.resolve()
-    return target if os.path.exists(f"{target}{USED_SUFFIX}") or os.access(target.parent, os.W_OK) else key
+    return target if _has_files_beside(target) or os.access(target.parent, os.W_OK) else key
+
+
+def _has_files_beside(key: Path) -> bool:
+    return any(is_present(f"{key}{suffix}", field="--key") for suffix in (USED_SUFFIX, STATE_SUFFIX))
 
 
 def _read_state_id(mark: Path, peer_id: str) -> str | None:
+    if not is_present(mark, field="--key"):
+        return None
     try:
         content = json.loads(mark.read_text(encoding="ascii"))
         owner = content["peer"]
         state_id = content["state"]
-    except FileNotFoundError:
-        return None
     except (OSError, ValueError, KeyError, TypeError) as exc:
         raise ConfigurationError(
             f"{str(mark)!r} can't be read; it records which state file belongs to the key", field="--key"

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.user_io import decoding
+from p2p_labeldp.user_io.presence import is_present
 from p2p_labeldp.user_io.remedies import with_options
 from p2p_labeldp.user_io.wording import as_typed
 
@@ -46,7 +47,8 @@ def keys_of(file: str) -> tuple[bytes, str]:
     from p2p_labeldp.network import secret_or_id
 
     secret_or_id.check_name(file, field="--key")
-    if_missing = f"if you have no key yet, create one with `p2p-labeldp keygen {shlex.quote(str(file))}`"
+    for_first_use = f"if you have no key yet, create one with `p2p-labeldp keygen {shlex.quote(str(file))}`"
+    if_missing = "" if is_present(file, field="--key") else for_first_use
     with refusing_path(file, "read", field="--key", if_missing=if_missing), Path(file).open("rb") as opened:
         content = opened.read(_MAX_KEY_FILE_BYTES)
     try:

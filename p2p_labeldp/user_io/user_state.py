@@ -12,11 +12,16 @@ def state_directory() -> Path:
     Raises:
         OSError: The user has no home directory, or the directory cannot be created. Both are usual in containers.
     """
+    directory = state_location()
+    durable_files.create_directory(directory, mode=0o700)
+    return directory
+
+
+def state_location() -> Path:
+    """Returns the path of the ``state_directory``, without creating it. Raises ``FileNotFoundError`` without a home."""
     base = os.environ.get("XDG_STATE_HOME", "")
     if not os.path.isabs(base):  # a relative path would give each working directory its own state
         base = os.path.expanduser("~/.local/state")
     if not os.path.isabs(base):
         raise FileNotFoundError("the user has no home directory, and XDG_STATE_HOME is not set")
-    directory = Path(base, "p2p-labeldp")
-    durable_files.create_directory(directory, mode=0o700)
-    return directory
+    return Path(base, "p2p-labeldp")

@@ -17,6 +17,7 @@ from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import is_present
 
 _FILE = "questions.json"
 _NAME_COLUMNS = 60
@@ -42,10 +43,10 @@ class Question(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 def read_questions(folder: OwnFolder) -> dict[str, Question]:
     """Returns the questions by their label ids."""
     file = folder.path / _FILE
+    if not is_present(file):
+        return {}
     try:
         return msgspec.json.decode(file.read_bytes(), type=dict[str, Question])
-    except FileNotFoundError:
-        return {}
     except (msgspec.DecodeError, UnicodeError) as exc:
         raise ConfigurationError(
             f"{str(file)!r} is damaged; remove it, which loses only your names for earlier questions"

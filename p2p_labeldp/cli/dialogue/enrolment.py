@@ -10,6 +10,7 @@ from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.network import enrolment_files
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import is_present
 
 
 def obtain(terminal: Terminal, folder: OwnFolder, enrolment_key: bytes | None) -> bytes:
@@ -23,7 +24,7 @@ def obtain(terminal: Terminal, folder: OwnFolder, enrolment_key: bytes | None) -
         return next((one.envelope for one in found if (one.signer, one.peer) == (enrolment_key, own_id)), None)
 
     file = folder.path / f"{enrolment_key.hex()}.enrolment"
-    if file.exists() and (stored := find_in(enrolment_files.read(file))):
+    if is_present(file) and (stored := find_in(enrolment_files.read(file))):
         return stored
     terminal.say("Only enrolled people can join this round. Send this id to whoever enrols them; it is not secret:")
     terminal.show(f"  {own_id.hex()}")

@@ -21,7 +21,8 @@ from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.stored_events import EndedIn
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.user_io import durable_files
-from p2p_labeldp.user_io.user_state import state_directory
+from p2p_labeldp.user_io.presence import is_present
+from p2p_labeldp.user_io.user_state import state_directory, state_location
 
 _FOLDER_NAME = "answers"
 _KEY_FILE = "peer.key"
@@ -50,14 +51,14 @@ class OwnFolder:
         if past is None or not isinstance(past.ended, EndedIn) or not past.ended.receipt:
             return None
         file = self.path / f"{past.joined.round_id.hex()[:16]}.receipt"
-        if not file.exists():
+        if not is_present(file):
             self.store.copy_receipt_to(file)
         return file
 
 
 def exists() -> bool:
     """Returns whether this account has used the dialogue."""
-    return (state_directory() / _FOLDER_NAME).exists()
+    return is_present(state_location() / _FOLDER_NAME)
 
 
 @contextmanager
@@ -65,14 +66,14 @@ def open_or_create() -> Iterator[OwnFolder]:
     """Opens the user's folder, and creates it at its first use.
 
     Raises:
-        ConfigurationError: The folder has lost its key or its ledger, or another dialogue is using it.
+        ConfigurationError: The folder cannot be read, has lost its key or its ledger, or another dialogue is using it.
     """
+    is_new = not exists()
     path = state_directory() / _FOLDER_NAME
-    is_new = not path.exists()
     if is_new:
         _create(path)
     for name in (_KEY_FILE, _KEY_FILE + key_state.STATE_SUFFIX):
-        if not (path / name).exists():
+        if not is_present(path / name):
             raise ConfigurationError(
                 f"{str(path / name)!r} is missing, so your earlier answers are unknown. If it is lost, remove its"
                 " folder, and take care yourself never to answer a question twice"

@@ -17,6 +17,7 @@ from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.optional.nodes.node import DurableNodeState
 from p2p_labeldp.optional.nodes.node_codec import NodeCodec
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import is_present
 
 _FORMAT = "p2p-labeldp node 1"
 _HEAD = b"\x95" + msgspec.msgpack.encode(_FORMAT)  # an array of five elements, and its first one
@@ -53,6 +54,7 @@ def open_state_file(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Itera
         ConfigurationError: The file cannot be used, or is not this node's. It is then left as it is.
     """
     with refusing_path(path, "opened", field="state"):
+        is_present(path, field="state")  # refuses a broken link, which ``resolve`` would turn into a new file
         file = Path(path).resolve()  # a link must share the lock of its target, and must not be replaced
         _read_state_file(file, peer_id, codec)  # so that no lock file is left beside a file that was named by mistake
         lock = os.open(file.with_name(f"{file.name}.lock"), os.O_RDWR | os.O_CREAT, 0o600)
@@ -75,7 +77,7 @@ def open_state_file(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Itera
 
 def _read_state_file(file: Path, peer_id: bytes, codec: NodeCodec) -> _Content:
     name = repr(str(file))
-    if not file.exists():
+    if not is_present(file, field="state"):
         return _Content(peer_id)
     data = b"?"  # a directory or a device
     if file.is_file():

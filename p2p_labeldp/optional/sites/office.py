@@ -31,6 +31,7 @@ from p2p_labeldp.optional.sites.services import ServiceClient
 from p2p_labeldp.optional.sites.site_list import Application, SiteList, open_application
 from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.user_io import durable_files, user_paths
+from p2p_labeldp.user_io.presence import is_present
 from p2p_labeldp.user_io.wording import counted
 
 _ID = re.compile("[0-9a-f]{64}")
@@ -127,7 +128,7 @@ def _extend_and_save_list(name: str, application: bytes, sites: SiteList, key_fi
     with Path(f"{saved}.lock").open("ab") as lock:  # the key file may be read-only, which NFS would not lock
         with refusing_path(saved, "locked", field="--key"):
             durable_files.lock(lock.fileno(), wait=True)  # two commands at once would each extend the same list
-        with suppress(FileNotFoundError):
+        if is_present(saved, field="--key"):
             sites = sites.newest(saved.read_bytes())
         listed = sites.applications.get(name, b"")
         if listed and application and listed != application:

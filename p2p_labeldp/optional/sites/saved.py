@@ -5,16 +5,19 @@ from typing import Any
 
 import msgspec
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import is_present
 
 
 def read[S: msgspec.Struct](path: Path, new: S) -> S:
     """Returns the value in the file, or ``new`` if there is no file."""
-    try:
-        return msgspec.json.decode(path.read_bytes(), type=type(new))
-    except FileNotFoundError, NotADirectoryError:
+    if not is_present(path, field="--state"):
         return new
+    with refusing_path(path, "read", field="--state"):
+        content = path.read_bytes()
+    try:
+        return msgspec.json.decode(content, type=type(new))
     except ValueError as exc:
         raise ConfigurationError(f"{str(path)!r} is damaged: {exc}", field="--state") from exc
 

@@ -29,7 +29,7 @@ import msgspec
 from p2p_labeldp.crypto.identity import derive_seed
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
+from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased, refusing_path
 from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import messages, saved
@@ -42,7 +42,8 @@ from p2p_labeldp.optional.sites.site_list import SiteList
 from p2p_labeldp.protocol.messages import STATE_BYTES
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.user_io import durable_files
-from p2p_labeldp.user_io.user_state import state_directory
+from p2p_labeldp.user_io.presence import is_present
+from p2p_labeldp.user_io.user_state import state_directory, state_location
 
 PROGRESS = "progress.json"
 LOG = "site.state"
@@ -199,7 +200,7 @@ def opened(directory: Path, invitation: Invitation, examples: Sequence[Example])
         ledgers = tuple(row.store.state_id for row in rows)
         _check_ledgers(directory, before, ledgers)
         own = Keys(Secret(secret).identity())
-        if bound and not (directory / LOG).exists():
+        if bound and not is_present(directory / LOG, field="--state"):
             raise ConfigurationError(f"{str(directory / LOG)!r} was removed; put it back", field="--state")
         log = stack.enter_context(closing(Store(directory / LOG, peer_id=own.peer_id.hex())))
         if before.study != invitation.digest:
@@ -255,9 +256,12 @@ def has_rows(directory: Path, examples: Sequence[Example]) -> bool:
 
 def remember(directory: Path, invitation: Invitation, site: str) -> None:
     """Adds a directory to those that a site has used in a study. Raises ``OSError`` if the record cannot be written."""
-    record = _record(invitation, site)
+    record = state_directory() / _record_name(invitation, site)
     directory = directory.resolve()
-    used = _read_used_directories(record)
+    try:
+        used = _read_used_directories(record)
+    except ConfigurationError as exc:
+        raise OSError(exc.message) from exc
     if directory not in used:
         durable_files.replace(record, b"\0".join(map(os.fsencode, [*used, directory])))
 
@@ -271,10 +275,10 @@ def refuse_second(directory: Path, invitation: Invitation, site: str, examples: 
     if known and progress_in(directory).bound:
         return
     try:
-        used = _read_used_directories(_record(invitation, site))
-    except OSError:  # ``remember`` fails too, and its caller warns
+        record = state_location() / _record_name(invitation, site)
+    except FileNotFoundError:  # without a home, ``remember`` fails too, and its caller warns
         return
-    for first in used:
+    for first in _read_used_directories(record):
         if not confirmed(first, invitation):
             if not known:
                 raise ConfigurationError(
@@ -290,13 +294,19 @@ def refuse_second(directory: Path, invitation: Invitation, site: str, examples: 
             )
 
 
-def _record(invitation: Invitation, site: str) -> Path:
-    return state_directory() / f"site-{hashlib.sha256(invitation.digest + site.encode()).hexdigest()[:32]}"
+def _record_name(invitation: Invitation, site: str) -> str:
+    return f"site-{hashlib.sha256(invitation.digest + site.encode()).hexdigest()[:32]}"
 
 
 def _read_used_directories(record: Path) -> list[Path]:
     """Reads a record. Null bytes separate its paths, because a path can contain any other byte."""
-    return [Path(os.fsdecode(path)) for path in record.read_bytes().split(b"\0")] if record.exists() else []
+    try:
+        with refusing_path(record, "read", field="--state"):
+            paths = record.read_bytes().split(b"\0") if is_present(record) else []
+    except ConfigurationError as exc:
+        problem = f"missing, and the record of this site's directories is needed instead, but {exc.message}"
+        raise ConfigurationError(problem, field="--state") from exc
+    return [Path(os.fsdecode(path)) for path in paths]
 
 
 def _table_hash(secret: bytes, examples: Sequence[Example]) -> bytes:
@@ -328,10 +338,12 @@ def _remove_unused_peers(directory: Path, secret: bytes, before: SiteProgress, l
 
 
 def _secret(file: Path) -> bytes:
-    if not file.exists():
+    if not is_present(file, field="--state"):
         durable_files.replace(file, os.urandom(32).hex().encode() + b"\n")
         durable_files.sync(file.absolute().parent.parent)
+    with refusing_path(file, "read", field="--state"):
+        content = file.read_bytes()
     try:
-        return bytes.fromhex(file.read_text(encoding="ascii"))
+        return bytes.fromhex(content.decode("ascii"))
     except ValueError as exc:
         raise ConfigurationError(f"{str(file)!r} is damaged; put the site's key back", field="--state") from exc
