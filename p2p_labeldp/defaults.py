@@ -6,14 +6,17 @@ DEFAULT_MINIMUM_SIZE = 3
 MAX_EPSILON = 1.0
 """Largest epsilon that a real peer accepts by itself. ``protocol.peer.checks.default_limits`` says when it applies."""
 
+MAX_DELTA = 1 / 400
+"""Largest delta at which that epsilon must hold. It is the delta of a cluster of 20."""
+
 MAX_REPORT_EPSILON = 6.0
-"""The same for one report of private updates. It is what a learner asks for by default."""
+"""Largest epsilon by default for one report of private updates. It is what a learner asks for by default."""
 
 MAX_TOTAL_EPSILON = 18.0
 """The same for all reports of private updates together, which allows three of them."""
 
 DIALOGUE_MINIMUM_SIZE = 8
-"""Smallest cluster that the dialogue accepts by itself. It is small enough for a seminar, and its delta is 1/64."""
+"""Smallest cluster that the dialogue accepts by itself. It is small enough for a seminar."""
 
 LEAST_EXCHANGE_SECONDS = 1.6
 """Shortest exchange phase in the manifest of a deployed round of resampling. ``protocol.peer.timeouts`` says why."""

@@ -109,8 +109,8 @@ async def take_part(
             outbound-only, as behind NAT, and the learner must relay (``exchange.mail``). It then sends requests only to
             the learner, through ``HTTPS_PROXY`` if that is set, and cannot check its roster by gossip.
         contacts: Addresses of bootstrap peers.
-        max_epsilon: Largest epsilon of the round against the learner alone. By default it is 1, unless another epsilon
-            is limited. ``math.inf`` accepts any round.
+        max_epsilon: Largest epsilon of the round against the learner alone. By default it is 1, and no other argument
+            lifts that. ``math.inf`` accepts any round.
         max_local_epsilon: Largest epsilon against the learner and all members, for all releases of the label.
         colluders: Members that may collude with the learner, for ``max_colluder_epsilon``.
         max_colluder_epsilon: Largest epsilon of the round against the learner and these members.
@@ -135,7 +135,8 @@ async def take_part(
             it selected. It can be a coroutine function.
         updates: Take part in a run of private updates, and never in a round of labels. The peer then listens on no
             port. ``max_epsilon`` then limits one report and ``max_local_epsilon`` all, by default to 6 and 18.
-        max_delta: Largest delta of the round. A delta above 1/400, which is that of 20 members, causes a warning.
+        max_delta: Largest delta of the round. Without ``max_epsilon``, the default is 1/400, which a cluster of
+            fewer than 20 members can meet only by more flips. A larger delta causes a warning.
         mechanism: Take part only in ``resampling``, or only in ``masked_counts``. The default is ``resampling``, or
             either one with ``colluders`` or ``max_local_epsilon``.
         resumable: Keep the round if the call is cancelled, so that the same call continues it. With False, a cancelled
@@ -183,8 +184,7 @@ async def take_part(
         operator_place = None if operator is None else parse_place(operator, field="operator")
         arguments = locals()  # the limits are read by their names, so that a new one cannot be left out here
         limits = {limit.argument: arguments[limit.argument] for limit in OF_OPTIONS}
-        has_budget = label_budget is not None
-        policy = options.policy_of(**limits, enrolment_key=enrolment_key, updates=updates, has_budget=has_budget)
+        policy = options.policy_of(**limits, enrolment_key=enrolment_key, updates=updates)
         start = PeerStart(
             example=example,
             label_space=label_space,

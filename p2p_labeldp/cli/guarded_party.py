@@ -62,6 +62,11 @@ def as_shard() -> Iterator[None]:
         yield
 
 
+def is_in_compose() -> bool:
+    """Returns whether this process is a party of ``deploy compose``."""
+    return _folder() is not None
+
+
 def end_guarding() -> None:
     """Lets all parties run without the guards from now on, so that a reboot does not waste labels that are spent."""
     if (folder := _folder()) is not None:

@@ -54,6 +54,7 @@ _NODE_TROUBLES = ("node.kubernetes.io/unreachable", "node.kubernetes.io/not-read
 # Exit statuses that a new pod would repeat.
 _INVALID_INPUT = [2]
 _NO_REPORTS = [3, 4]
+_REFUSED = [5]
 _SEND_SIGUSR1 = ("sh", "-c", "kill -USR1 1")  # the image has no program `kill`
 END_ROUND = ("exec", f"job/{LEARNER}", "--", *_SEND_SIGUSR1)
 """Arguments of ``kubectl`` that end a waiting round."""
@@ -246,7 +247,7 @@ def _shard_job(plan: DeploymentPlan, index: int, *, image: str, secret: str, cla
         del pod["containers"][0]["ports"]
     else:
         pod["subdomain"] = PEERS
-    return _job(name, plan.tag, pod, app=PEERS, final=_INVALID_INPUT)
+    return _job(name, plan.tag, pod, app=PEERS, final=_INVALID_INPUT + _NO_REPORTS + _REFUSED)
 
 
 def _claim(name: str, tag: str, *, gib: int, storage_class: str | None) -> dict[str, Any]:

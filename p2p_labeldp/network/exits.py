@@ -8,7 +8,7 @@ class Exit(IntEnum):
 
     REPORTED = 0
     """A site or peer has reported and has its receipts, or a learner has saved a result with reports. For a shard,
-    every peer has finished, with or without a report."""
+    every peer has finished, and at least one has reported."""
     FAULT = 1
     """There is a local fault, such as a full disk, or another process has locked the state file or ``--out``. Repair
     the fault, and run the same command. The reports that a learner has accepted are safe in its state file."""

@@ -104,13 +104,11 @@ def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
     return own.envelope, own.signer
 
 
-def policy_of(
-    *, enrolment_key: str | None = None, updates: bool = False, has_budget: bool = False, **given: Any
-) -> Policy:
+def policy_of(*, enrolment_key: str | None = None, updates: bool = False, **given: Any) -> Policy:
     """Builds a peer's policy from its options: the limits that a round must meet for it to take part.
 
     The limits are ``given`` under the names of their options, such as ``max_epsilon``. ``default_limits`` completes
-    them, and explains ``updates`` and ``has_budget``.
+    them, and explains ``updates``.
     """
     from p2p_labeldp.protocol.peer.checks import default_limits
     from p2p_labeldp.protocol.peer.checks.limits import OF_OPTIONS, PeerLimits
@@ -120,7 +118,7 @@ def policy_of(
     if given:
         raise TypeError(f"policy_of() got an unexpected keyword argument {next(iter(given))!r}")
     pinned = None if enrolment_key is None else peer_id(enrolment_key, field="--enrolment-key")
-    defaults = default_limits.for_owner(PeerLimits(**values), updates=updates, has_budget=has_budget)
+    defaults = default_limits.for_owner(PeerLimits(**values), updates=updates)
     defaulted = frozenset(name for name, value in defaults.items() if value is not None)
     with renaming_field({limit.name: limit.option for limit in OF_OPTIONS}):
         return Policy(**values | defaults, enrolment_key=pinned, defaulted=defaulted)

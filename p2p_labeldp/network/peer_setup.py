@@ -80,13 +80,13 @@ class PeerSetup(PeerSettings):
         return GetManifest(self.host, self.port, self.state_id, limits=self._flip_limits())
 
     def _flip_limits(self) -> FlipLimits | None:
-        """Returns None for two classes, because the learner then does not adapt the flips to any limits."""
-        if len(self.label_space) == 2:
-            return None
         policy = self.policy or Policy()
         if self.is_local:
             policy = replace(policy, trust_learner=True)
         ledger = Ledger() if self.store is None else self.store.ledger()
+        if (past := self._unfinished_round()) is not None:
+            # The flip is stored at the first call, so it would show whether a member has selected this peer.
+            ledger = ledger.before(past.joined.round_id)
         return sent_limits.derive_from_policy(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
 
     @property

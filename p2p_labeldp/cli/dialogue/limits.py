@@ -14,7 +14,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.dialogue.terminal import DialogueDeclined, Terminal
-from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE, DIALOGUE_MINIMUM_SIZE, LEAST_EXCHANGE_SECONDS, MAX_EPSILON
+from p2p_labeldp.defaults import (
+    DEFAULT_MINIMUM_SIZE,
+    DIALOGUE_MINIMUM_SIZE,
+    LEAST_EXCHANGE_SECONDS,
+    MAX_DELTA,
+    MAX_EPSILON,
+)
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.timeouts import exchange_is_shorter
 from p2p_labeldp.reports.chances import about_guessing
@@ -72,9 +78,16 @@ def ask_to_loosen(terminal: Terminal, manifest: Manifest) -> None:
 
 
 def agreed_policy(manifest: Manifest) -> Policy:
-    """Returns the limits in a round that has passed ``ask_to_loosen``. They are no looser than this round needs."""
+    """Returns the limits in a round that has passed ``ask_to_loosen``. They are no looser than this round needs.
+
+    The default of delta holds unless the person has loosened a limit, and so has accepted the round's own delta.
+    """
+    epsilon = max(MAX_EPSILON, manifest.target_epsilon or 0.0)
+    is_loosened = epsilon > MAX_EPSILON or manifest.minimum_size < MINIMUM_SIZE
     return Policy(
-        epsilon=max(MAX_EPSILON, manifest.target_epsilon or 0.0),
+        epsilon=epsilon,
+        delta=None if is_loosened else MAX_DELTA,
+        defaulted=frozenset() if is_loosened else frozenset({"delta"}),
         minimum_size=min(MINIMUM_SIZE, manifest.minimum_size),
         mechanism="resampling",
         enrolment_key=manifest.enrolment_key,

@@ -27,6 +27,10 @@ _CAUSE_COLUMNS = 300
 _TO_CONTINUE = "To continue, run `p2p-labeldp peer` again with the same address."
 TO_WITHDRAW = "To withdraw, run `p2p-labeldp peer --leave`."
 NOT_TOLD = "The organiser could not be told, so the others may wait for you."
+_TOO_FEW_FLIPS = (
+    "Your group is so small that it needs more noise than the organiser has given it. Ask the organiser to update"
+    " p2p-labeldp, or to form groups of at least 20."
+)
 _ORDINARY_ENDINGS: dict[events.Outcome | events.Reason, str] = {
     events.Outcome.LATE: "The round has gone on without you, or is over.",
     events.Reason.CLUSTER_TOO_SMALL: "Too few people have joined your group, so it does not report.",
@@ -140,6 +144,8 @@ class _Progress:
         """Returns the reason. Only a fault is called one, because people would otherwise try again."""
         if ordinary := _ORDINARY_ENDINGS.get(ended.reason or ended.outcome):
             return ordinary
+        if ended.reason is events.Reason.POLICY and "--max-delta" in self.objection:  # the dialogue has no such option
+            return _TOO_FEW_FLIPS
         cause = quote(explain_outcome(ended, self.objection, self.explained), _CAUSE_COLUMNS)
         return f"Something went wrong. These details may quote the organiser: {cause}"
 
@@ -149,9 +155,9 @@ class _Progress:
         if guarantee is None:
             return "Reported."
         return (
-            f"Reported among {guarantee.size}: epsilon {guarantee.epsilon:g} at delta 1/{guarantee.size**2}, local"
-            f" epsilon {rounded_up(guarantee.local_epsilon)}. The local epsilon holds even against an organiser with"
-            f" allies: from this round, {about_guessing(guarantee.local_epsilon, 0.0)}."
+            f"Reported among {guarantee.size}: epsilon {guarantee.epsilon:g} at delta 1/{1 / guarantee.delta:.0f},"
+            f" local epsilon {rounded_up(guarantee.local_epsilon)}. The local epsilon holds even against an"
+            f" organiser with allies: from this round, {about_guessing(guarantee.local_epsilon, 0.0)}."
         )
 
 

@@ -31,5 +31,8 @@ class UpdateShard(ShardKind):
     def warnings(self, peers: list[peer.UpdatePeer]) -> Iterable[str]:
         return ()
 
+    def is_spent(self, update_peer: peer.UpdatePeer, /) -> bool:
+        return update_peer.has_answered  # its spent epsilon would show whether it was sampled
+
     def after_signal(self, say: Callable[[str], None]) -> None:
         """Says nothing, because these peers have no roster to leave."""

@@ -18,7 +18,7 @@ from p2p_labeldp.user_io.wording import counted, rounded_up
 
 OF_AN_OPEN_ROUND = "The learner could add members of its own, and only --max-local-epsilon E holds against them."
 _STRICTER = "The limits in the command below hold the learner to that, and you may make them stricter."
-_TRUST = "A limit with --max-epsilon also applies to the local epsilon, unless you decide to add --trust-learner."
+_TRUST = "--max-epsilon therefore applies to the local epsilon, unless you decide to add --trust-learner."
 _NO_FLIPS = (
     "This round flips no labels, so it can reveal yours. The command below refuses it, unless you decide to change its"
     " limit to --max-epsilon inf."
@@ -77,7 +77,9 @@ def _of_resampling(parameters: RoundParameters, least_flip: float) -> AnnouncedL
     if epsilon is not None:
         condition = "holds only if the learner follows the protocol and does not watch the network"
         sentences.append(f"The round's epsilon of {epsilon:.12g} {condition}. {_TRUST}")
-    return AnnouncedLimits([f"--max-local-epsilon {local_limit:g}", *options], sentences)
+    # Without --max-epsilon, its default would refuse the round.
+    epsilons = [f"--max-epsilon {local_limit:g}", f"--max-local-epsilon {local_limit:g}"]
+    return AnnouncedLimits([*epsilons, *options], sentences)
 
 
 def _of_masked_sums(parameters: RoundParameters) -> AnnouncedLimits:

@@ -1,7 +1,12 @@
 """The limits of a real peer whose owner has set none. Every command and function that starts one gets them here.
 
-The learner chooses the parameters of a round, so without a limit it could ask for the true label. But a default must
-not overrule an owner who has thought about the matter. So it gives way to any limit that bounds what it would bound.
+The learner chooses the parameters of a round, so without a limit it could ask for the true label. The default of
+epsilon gives way only to the owner's own ``--max-epsilon``, so that a further limit never admits a larger epsilon. The
+default of delta holds wherever that of epsilon does, unless the owner has set a delta too.
+
+A roster of s members states its epsilon at delta 1/s^2, which is above the default if s is below 20. The peer accepts
+such a roster only if it has so many flips that the default epsilon also holds at the default delta. It asks the learner
+for these (``sent_limits``), and checks them itself.
 
 The local epsilon of a label gets no default. One that admits all usual rounds would protect little, and a peer with
 such a limit is never merged (``joining.own_cluster``).
@@ -12,18 +17,17 @@ Simulated peers get no defaults, because their user has chosen the round, and ho
 import math
 from typing import Any
 
-from p2p_labeldp.defaults import MAX_EPSILON, MAX_REPORT_EPSILON, MAX_TOTAL_EPSILON
+from p2p_labeldp.defaults import MAX_DELTA, MAX_EPSILON, MAX_REPORT_EPSILON, MAX_TOTAL_EPSILON
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.limits import PeerLimits
+from p2p_labeldp.protocol.peer.checks.offers import OfferedRoster
 
 
-def for_owner(given: PeerLimits, *, updates: bool = False, has_budget: bool = False) -> dict[str, Any]:
+def for_owner(given: PeerLimits, *, updates: bool = False) -> dict[str, Any]:
     """Returns the values that complete the ``given`` limits, by the names of their fields.
 
-    Args:
-        updates: Whether the peer takes part in private updates.
-        has_budget: Whether it has a budget for its label, which is a limit on an epsilon too.
+    ``updates`` says whether the peer takes part in private updates.
     """
     if given.epsilon == math.inf:  # the way to accept any round
         return {"epsilon": None}
@@ -31,8 +35,10 @@ def for_owner(given: PeerLimits, *, updates: bool = False, has_budget: bool = Fa
         of_updates = {"epsilon": MAX_REPORT_EPSILON, "local_epsilon": MAX_TOTAL_EPSILON}
         return {name: value for name, value in of_updates.items() if getattr(given, name) is None}
     values: dict[str, Any] = {}
-    if not has_budget and (given.epsilon, given.local_epsilon, given.colluder_epsilon) == (None, None, None):
+    if given.epsilon is None:
         values["epsilon"] = MAX_EPSILON
+        if given.delta is None:
+            values["delta"] = MAX_DELTA
     if given.mechanism is None and not _limits_a_masked_sum(given):
         values["mechanism"] = "resampling"
     return values
@@ -60,3 +66,13 @@ def against_manifest(defaulted: frozenset[str], manifest: Manifest) -> str | Non
         problems.append(f"epsilon {manifest.target_epsilon:.12g} above {MAX_EPSILON:g}")
         needs["--max-epsilon"] = manifest.target_epsilon
     return f"policy: {', and '.join(problems)}; {needed_limits.remedy(needs)}" if needs else None
+
+
+def against_small_roster(roster: OfferedRoster) -> str | None:
+    """Returns why a roster that has the default epsilon at its own delta lacks it at the default one, or None."""
+    if roster.delta <= MAX_DELTA or roster.meets(MAX_EPSILON, colluders=0, delta=MAX_DELTA):
+        return None
+    return (
+        f"policy: delta above {MAX_DELTA:g} at epsilon {MAX_EPSILON:g}, because the roster has too few flips for only"
+        f" {roster.size} members; {needed_limits.remedy({'--max-delta': roster.delta})}"
+    )

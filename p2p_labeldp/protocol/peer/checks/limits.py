@@ -19,7 +19,7 @@ from dataclasses import dataclass, fields, replace
 from functools import cache
 from typing import TYPE_CHECKING, Any, get_type_hints
 
-from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE, LEAST_EXCHANGE_SECONDS, MAX_EPSILON
+from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE, LEAST_EXCHANGE_SECONDS, MAX_DELTA, MAX_EPSILON
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.limit_declaration import (
@@ -265,8 +265,8 @@ class PeerLimits:
     epsilon: float | None = LimitDeclaration(
         option="--max-epsilon",
         metavar="E",
-        help=f"Largest epsilon against the learner alone, by default {MAX_EPSILON:g}. Any other limit on an epsilon"
-        " replaces that default, and inf accepts any round.",
+        help=f"Largest epsilon against the learner alone, by default {MAX_EPSILON:g}. No other option lifts that"
+        " default, and inf accepts any round.",
         allowed=_allowed_epsilon,
         strictest=min,
         resampling=Checked(_epsilon_of_roster),
@@ -376,7 +376,8 @@ class PeerLimits:
     delta: float | None = LimitDeclaration(
         option="--max-delta",
         metavar="D",
-        help="Largest delta of a round. It is 1/S^2 in a cluster of S members, so 0.0025 needs 20. Default: no limit.",
+        help="Largest delta of a round. It is 1/S^2 in a cluster of S members, so 0.0025 needs 20. Default:"
+        f" {MAX_DELTA:g}, which a smaller cluster of peers can meet by more flips; with --max-epsilon, no limit.",
         allowed=_allowed_delta,
         strictest=min,
         resampling=Checked(_delta_of_roster),

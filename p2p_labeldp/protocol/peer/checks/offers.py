@@ -34,14 +34,14 @@ class OfferedRoster:
         """The epsilon that the peer's own flip gives."""
         return randomized_response.local_epsilon(self.flip_probability, self.num_classes)
 
-    def meets(self, epsilon: float, *, colluders: int) -> bool:
-        """Whether the roster has this epsilon against its adversary together with so many members."""
+    def meets(self, epsilon: float, *, colluders: int, delta: float | None = None) -> bool:
+        """Whether the roster has this epsilon against its adversary with so many members, by default at its delta."""
         return planning.roster_fits(
             self.size,
             self.holding_minimum,
             self.flip_probability,
             epsilon,
-            self.delta,
+            self.delta if delta is None else delta,
             colluders=colluders,
             num_classes=self.num_classes,
             rule=Rule.of(self.adversary),

@@ -70,6 +70,11 @@ class Policy(PeerLimits):
         """Whether ``trust_learner`` is set without any limit on which it has an effect."""
         return self.trust_learner and self.epsilon is None and self.colluder_epsilon is None
 
+    @property
+    def has_default_delta(self) -> bool:
+        """Whether ``delta`` is the default, which a small roster can meet by more flips."""
+        return "delta" in self.defaulted
+
     def pinned(self, *, classes: tuple[str, ...], learner: bytes) -> Policy:
         """Returns a copy of this policy, with ``classes`` and ``learner`` filled in where the policy has None."""
         return replace(
@@ -152,6 +157,9 @@ def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, stud
 
 @lru_cache(maxsize=4096)
 def _roster_objection(policy: Policy, roster: OfferedRoster) -> str | None:
+    if policy.has_default_delta:  # it comes last, because the remedy for a larger epsilon lifts it too
+        others = replace(policy, delta=None, defaulted=policy.defaulted - {"delta"})
+        return _roster_objection(others, roster) or default_limits.against_small_roster(roster)
     limits = in_order("minimum_size", "delta", "local_epsilon")
     return _first(against_offer(limit.resampling, policy, roster) for limit in limits)
 

@@ -1,5 +1,8 @@
 """The event that tells a peer's owner which guarantee its roster gives. The peer has accepted that roster by then."""
 
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.defaults import MAX_DELTA
 from p2p_labeldp.events import Guaranteed, Name
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.peer.checks.roster_check import Approval
@@ -21,7 +24,7 @@ def event_of(
         num_classes=len(opened.label_space),
         flip_probability=None if signed.is_for_sum else signed.flip_probability,
         epsilon=opened.manifest.target_epsilon,
-        delta=signed.delta,
+        delta=_delta_of(accepted, opened.manifest.target_epsilon, len(opened.label_space)),
         local_epsilon=approval.local_epsilon,
         colluders=approval.colluders,
         open_to_all=admission.is_open_to_all(opened.manifest.enrolment_key, learner=opened.learner),
@@ -32,3 +35,12 @@ def event_of(
         by_letter=sum(map(context.needs_relay_to, accepted.members)),
         has_port=context.has_port,
     )
+
+
+def _delta_of(accepted: OpenedRoster, target_epsilon: float | None, num_classes: int) -> float:
+    """Returns the roster's own delta, or the smaller default one if it has the flips for its target at that delta."""
+    if target_epsilon is None or accepted.delta <= MAX_DELTA:
+        return accepted.delta
+    parameters = len(accepted.members), accepted.holding_minimum, accepted.flip_probability, target_epsilon
+    fits = planning.roster_fits(*parameters, MAX_DELTA, num_classes=num_classes, rule=Rule.of(accepted.adversary))
+    return MAX_DELTA if fits else accepted.delta
