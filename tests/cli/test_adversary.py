@@ -76,7 +76,7 @@ def test_tolerated_loss_of_a_half_gets_a_note_on_the_majority(more, noted, capsy
         (["--max-epsilon=1"], 0, "would refuse a curious roster unless it has --trust"),
         (["--max-epsilon=1", "--trust-learner"], 0, "the roster decides the rule; this answer holds for every rule"),
         (["--max-epsilon=0.5", "--trust-learner"], 1, "this answer holds for every rule"),
-        (["--max-local-epsilon=3", "--trust-learner"], 0, "warning: --trust-learner has no effect without"),
+        (["--max-epsilon=inf", "--trust-learner"], 0, "warning: --trust-learner has no effect without"),
     ],
 )
 def test_manifest_check_says_what_other_rules_would_change(learner_id, limits, status, note, capsys):

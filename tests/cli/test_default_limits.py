@@ -23,6 +23,7 @@ pytestmark = pytest.mark.medium
 ROWS = [[0.0], [1.0], [2.0]]
 EXAMPLE = {"features": [1.0], "label": "no"}
 ROUNDS = {
+    "the usual epsilon": ({"epsilon": 1.0}, {}),
     "a large epsilon": ({"epsilon": 2.345}, {}),
     "no flips": ({"flip": 0.0}, {}),
     "a masked sum": ({"epsilon": 1.0}, {"mechanism.kind": "masked_counts"}),
@@ -79,7 +80,7 @@ async def test_a_command_without_limits_refuses_and_names_what_the_round_needs(r
             sys.executable, "-m", "p2p_labeldp", *command, "--json", stdout=PIPE, stderr=PIPE
         )
         out, err = await process.communicate()
-    assert json.loads(out)["outcome"] == "refused"
+    assert (json.loads(out)["outcome"], process.returncode) == ("refused", 5)
     assert f"this round needs {needed}" in " ".join(err.decode().split())
 
 
@@ -103,6 +104,8 @@ async def test_a_terminal_shows_the_refusal_once_and_wrapped(route, kind, output
     ("kind", "first", "needed", "then"),
     [
         ("a large epsilon", {}, "at least max_epsilon=2.35", {"max_epsilon": 2.35}),
+        ("a large epsilon", {"max_local_epsilon": 7.0}, "at least max_epsilon=2.35", {"max_epsilon": 2.35}),
+        ("a large epsilon", {"label_budget": 7.0}, "at least max_epsilon=2.35", {"max_epsilon": 2.35}),
         ("no flips", {"max_epsilon": None}, "max_epsilon=math.inf", {"max_epsilon": math.inf}),
         ("a masked sum", {"max_epsilon": 1.0}, "mechanism='masked_counts'", {"mechanism": "masked_counts"}),
         ("private updates", {}, "at least max_epsilon=9", {"max_epsilon": 9}),
@@ -127,9 +130,25 @@ def test_take_part_refuses_and_then_reports_in_the_same_round_with_what_it_has_n
     own_clock.run(play(), step=0.05, limit=10**4)
 
 
+@pytest.mark.filterwarnings("ignore::UserWarning")
+@pytest.mark.parametrize(
+    ("limits", "delta", "local_epsilon"), [({}, 1 / 400, 1.477), ({"max_epsilon": 1.0}, 1 / 9, 2.107)]
+)
+def test_three_peers_report_with_the_flips_that_their_delta_needs(limits, delta, local_epsilon):
+    async def play():
+        async with learner_of("the usual epsilon") as learner:
+            own = {"classes": ["no", "yes"], "learner": learner.address, "listen": "127.0.0.1:0", **limits}
+            outcomes = await asyncio.gather(*(take_part(row, "no", key=f"{row[0]}.key", **own) for row in ROWS))
+            assert {(one.outcome, one.epsilon, one.delta) for one in outcomes} == {("reported", 1.0, delta)}
+            assert outcomes[0].local_epsilon == pytest.approx(local_epsilon, abs=1e-3)
+
+    own_clock.run(play(), step=0.05, limit=10**4)
+
+
 @pytest.mark.parametrize(
     ("parameters", "needed"),
     [
+        ({"target_epsilon": None, "flip_probability": 0.11}, "--max-delta 0.112"),
         ({"target_epsilon": 2.0}, "--max-epsilon 2"),
         ({"target_epsilon": None, "flip_probability": 0.01}, "--max-epsilon 3.34"),
         (SUM | {"target_epsilon": 3.0}, "--mechanism masked_counts --max-epsilon 3"),

@@ -194,11 +194,11 @@ LIMITS = {
         f"size 3: policy: epsilon above 0.9 at delta 0.111111{NEEDS}--max-epsilon 1",
     ),
     "the local view": (
-        ["--max-local-epsilon", "2"],
+        ["--max-epsilon", "1", "--max-local-epsilon", "2"],
         f"size 3: policy: local epsilon {LOCAL:.6g} above 2{NEEDS}--max-local-epsilon 2.11",
     ),
     "a coalition": (
-        ["--colluders", "1", "--max-colluder-epsilon", "1"],
+        ["--max-epsilon", "1", "--colluders", "1", "--max-colluder-epsilon", "1"],
         f"size 3: policy: epsilon with 1 colluding member above 1 at delta 0.111111{NEEDS}--max-colluder-epsilon 1.95",
     ),
     "a size too small": (["--size", "2"], "size 2: the round needs at least 3 members"),

@@ -88,8 +88,7 @@ def test_the_guarantee_of_a_second_sum_is_printed_with_the_total(run, tmp_path):
 
 def test_a_json_log_has_the_warning_and_the_guarantee(run):
     lines = [
-        json.loads(line)
-        for line in run("peer", "--log-json --quiet --trust-learner --max-local-epsilon 9", events=told())
+        json.loads(line) for line in run("peer", "--log-json --quiet --trust-learner --max-epsilon inf", events=told())
     ]
     assert [line["level"] for line in lines] == ["warning", "info", "info", "info", "info", "info"]
     assert lines[1]["text"].startswith("epsilon 1 at delta 0.112 against the learner alone")

@@ -16,10 +16,14 @@ from support.network.free_ports import free_ports
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.options.garbage_collection import YOUNG_OBJECTS
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.deployment import guard_locks
+from p2p_labeldp.events import Ended, Outcome, Reason
 from p2p_labeldp.network import collector_host, manifest_wait, peers
 from p2p_labeldp.network.options import keys_of
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission
+from p2p_labeldp.randomness import Secret
 
 KEY = "5e" * 32
 MISPLACED = {"port": 0, "enrolment": admission.enrol(b"\xab" * 32, Keys(b"o" * 32)).hex()}
@@ -92,7 +96,7 @@ def test_peers_that_must_refuse_every_roster_stay_out_and_the_needed_limit_is_na
         shard = shard_of(learner=learner.says(r"\w{64}@[\d.]+:\d+")[0], limits={"max_local_epsilon": 1.0})
         members = [shard["peers"][0] | {"key": f"{port:064x}", "port": port} for port in free_ports(2)]
         (tmp_path / "shard.json").write_text(json.dumps(shard | {"peers": members}))
-        assert main(["shard", str(tmp_path / "shard.json"), "--state", str(tmp_path / "state")]) == 0
+        assert main(["shard", str(tmp_path / "shard.json"), "--state", str(tmp_path / "state")]) == 5
     said = capsys.readouterr()
     assert said.out.splitlines() == ["refused (policy)"] * 2
     assert " ".join(said.err.split()).count("needs at least FILE's limits.max_local_epsilon 1.39") == 1
@@ -140,10 +144,73 @@ def test_exit_status_tells_a_locked_state_file_and_a_signal_from_an_outcome(tmp_
         assert (main(command), capsys.readouterr().out) == (143, "")
         assert (main([*command, "--no-exit-status"]), capsys.readouterr().out) == (0, "")
     monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.0)
-    assert (main(command), capsys.readouterr().out) == (0, "unreachable\n")
+    assert (main(command), capsys.readouterr().out) == (3, "unreachable\n")
     (file,) = tmp_path.glob("*.state")
     with closing(Store(file, peer_id=file.stem)):
         assert (main(command), main([*command, "--no-exit-status"])) == (1, 1)
+
+
+ENDINGS = {
+    "reported": (Outcome.REPORTED, None),
+    "refused": (Outcome.REFUSED, Reason.POLICY),
+    "late": (Outcome.LATE, None),
+    "abstained": (Outcome.ABSTAINED, Reason.NO_POOL),
+}
+
+
+@pytest.fixture
+def shard_that_ends(tmp_path, monkeypatch):
+    """Returns a function that gives the status of a shard whose peers have these ``ENDINGS``, now or ``earlier``."""
+
+    def run(endings, *options, earlier=False):
+        secrets = [bytes([number + 1]) * 32 for number in range(len(endings))]
+        names = [Keys(Secret(secret).identity()).peer_id.hex() for secret in secrets]
+        planned = dict(zip(names, endings, strict=True))
+
+        def outcome_of(peer):
+            outcome, reason = ENDINGS[planned[peer.name]]
+            return Ended(peer=peer.name, outcome=outcome, reason=reason)
+
+        def take_part(parties, *, ended, **_):
+            for peer in parties:
+                ended(outcome_of(peer))
+
+        monkeypatch.setattr("p2p_labeldp.cli.shard.take_part", None if earlier else take_part)
+        monkeypatch.setattr(PeerSetup, "last_outcome", lambda peer: outcome_of(peer) if earlier else None)
+        monkeypatch.setattr(PeerSetup, "spent", property(lambda peer: planned[peer.name] in ("reported", "abstained")))
+        members = [shard_of()["peers"][0] | {"key": secret.hex(), "port": 0} for secret in secrets]
+        (tmp_path / "shard.json").write_text(json.dumps(shard_of() | {"peers": members}))
+        return main(["shard", str(tmp_path / "shard.json"), "--state", str(tmp_path / "state"), "--quiet", *options])
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("endings", "status", "last_line"),
+    [
+        (["refused", "reported", "abstained"], 0, ""),
+        (["late", "late"], 3, "no peer has reported (label free: 2)\n"),
+        (["late", "refused"], 5, "no peer has reported (refused: 1, label free: 1)\n"),
+        (["refused", "abstained"], 4, "no peer has reported (label spent: 1, refused: 1)\n"),
+    ],
+)
+def test_a_shard_fails_if_none_of_its_peers_has_reported(shard_that_ends, capsys, endings, status, last_line):
+    assert (shard_that_ends(endings), capsys.readouterr().err) == (status, last_line)
+    assert shard_that_ends(endings, "--no-exit-status") == 0
+
+
+@pytest.mark.parametrize(("endings", "status"), [(["abstained", "reported"], 0), (["abstained"], 4)])
+def test_a_restarted_shard_repeats_its_status(shard_that_ends, endings, status):
+    assert shard_that_ends(endings, earlier=True) == status
+
+
+def test_docker_gets_no_status_after_which_it_would_restart_such_a_shard(
+    shard_that_ends, tmp_path, monkeypatch, capsys
+):
+    (tmp_path / guard_locks.UNGUARDED).touch()
+    monkeypatch.setenv(guard_locks.FOLDER_VARIABLE, str(tmp_path))
+    assert shard_that_ends(["refused"]) == 0
+    assert "no peer has reported" in capsys.readouterr().err
 
 
 def test_garbage_is_collected_rarely_while_the_peers_run(tmp_path, monkeypatch):

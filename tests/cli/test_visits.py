@@ -256,7 +256,7 @@ def visit_as_shard(address, label_id, *options, label="yes", count=1):
 @pytest.mark.slow
 @pytest.mark.parametrize("command", [visit_as_peer, visit_as_shard])
 def test_an_answer_is_refused_in_another_question_with_the_way_out(command, capsys):
-    for question, status in ("mood", 6), (None, 0 if command is visit_as_shard else 5):
+    for question, status in ("mood", 6), (None, 5):
         with learner("learner.key", question) as address:
             assert command(address, "week-1", **{"quiet": False} if command is visit_as_peer else {}) == status
     way_out = "a new label_id in FILE" if command is visit_as_shard else "a new --label-id. Label free"

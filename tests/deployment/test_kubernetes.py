@@ -142,7 +142,7 @@ def test_sigterm_keeps_the_round_and_only_a_failure_that_would_repeat_ends_a_job
         assert container["imagePullPolicy"] == "IfNotPresent"
         disruption, failure = job["spec"]["podFailurePolicy"]["rules"]
         assert (disruption["action"], failure["action"]) == ("Ignore", "FailJob")
-        assert failure["onExitCodes"]["values"] == ([2] if name in SHARDS else [2, 3, 4])
+        assert failure["onExitCodes"]["values"] == ([2, 3, 4, 5] if name in SHARDS else [2, 3, 4])
 
 
 def test_no_pod_is_evicted_from_a_node_that_is_cut_off_or_scheduled_onto_one(objects):

@@ -1,11 +1,13 @@
-"""With more than two classes, each cluster gets the fewest flips that all its members accept."""
+"""Each cluster gets the fewest flips that all its members accept."""
 
 import dataclasses
+import sys
 from typing import NamedTuple
 
 import msgspec
 import pytest
 from support.inputs.earlier_releases import release
+from support.rounds.deployed_rounds import DeployedRound
 from support.rounds.one_cluster import MIN_POOL_SIZE, PARAMETERS, SIZE, Cluster
 from support.rounds.recorded_round import THE_LEARNER, is_write
 
@@ -13,7 +15,7 @@ from p2p_labeldp.accounting import looser_rosters, planning
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.events import Signed
+from p2p_labeldp.events import Flipped, Signed
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network import options
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -22,12 +24,14 @@ from p2p_labeldp.protocol.messages import FlipLimits
 from p2p_labeldp.protocol.peer.checks import sent_limits
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.checks.policy import Policy
-from p2p_labeldp.protocol.stored_events import Introduced
+from p2p_labeldp.protocol.stored_events import CommittedTo, Introduced
 
 TEN_CLASSES = msgspec.structs.replace(
     PARAMETERS, classes=tuple("0123456789"), target_epsilon=1.0, flip_probability=None
 )
-NO_LIMITS = FlipLimits()
+ANY = sys.float_info.max  # as a limit on epsilon
+NO_LIMITS = FlipLimits(epsilon=ANY)
+DEFAULTS = options.policy_of()
 
 
 def roster_plan(classes=10, rule="malicious"):
@@ -115,7 +119,7 @@ def test_the_learner_remembers_the_limits_after_a_restart():
 
 
 def test_a_limit_that_the_ceiling_misses_costs_the_others_nothing():
-    too_strict = [FlipLimits(least_flip=0.89), FlipLimits(epsilon=0.01), FlipLimits(least_flip=0.7, epsilon=0.01)]
+    too_strict = [FlipLimits(0.89, ANY), FlipLimits(epsilon=0.01), FlipLimits(least_flip=0.7, epsilon=0.01)]
     assert chosen_flip(*too_strict) == min_flip()
 
 
@@ -142,9 +146,56 @@ def test_limits_cost_the_learner_no_calculation_of_a_roster(monkeypatch):
     assert chosen_flip(*many_limits, plan=plan) == max_flip
 
 
-def test_a_roster_with_two_classes_ignores_limits():
+@pytest.mark.parametrize("size", [20, 100])
+def test_a_roster_of_twenty_or_more_with_two_classes_ignores_limits(size):
+    plan = planning.plan_roster(size, 1.0, 0.25, rule="malicious")
+    assert chosen_flip(FlipLimits(), FlipLimits(least_flip=0.1), plan=plan) == plan.flip_probability
+
+
+def test_no_member_raises_two_classes_above_the_flips_of_the_default_delta():
     plan = roster_plan(classes=2)
     assert chosen_flip(FlipLimits(least_flip=0.5), plan=plan) == plan.flip_probability
+    assert chosen_flip(FlipLimits(least_flip=0.5), FlipLimits(), plan=plan) == chosen_flip(FlipLimits(), plan=plan)
+
+
+@pytest.mark.parametrize("classes", [2, 3])
+@pytest.mark.parametrize("target", [0.5, 1.0])
+@pytest.mark.parametrize("size", [3, 6, 19])
+def test_one_member_with_the_defaults_gives_a_small_cluster_the_fewest_flips_for_its_delta(size, target, classes):
+    plan = planning.plan_roster(size, target, 0.25, num_classes=classes, rule="malicious")
+    sent = sent_limits.derive_from_policy(DEFAULTS, Ledger(), "label", num_classes=classes)
+    flip = flip_limits.choose_flip_probability(plan, target, {NO_LIMITS, sent})
+
+    def delta_at(flip):
+        return planning.roster_profile(size, plan.holding_minimum, flip, target, num_classes=classes, rule=plan.rule)
+
+    assert delta_at(flip) <= 1 / 400 < delta_at(0.999 * flip)
+
+
+TWO_CLASSES = msgspec.structs.replace(PARAMETERS, target_epsilon=1.0, flip_probability=None)
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("parameters", [TWO_CLASSES, TEN_CLASSES], ids=["two classes", "ten classes"])
+def test_a_small_cluster_of_members_with_the_defaults_reports_only_with_those_flips(parameters, monkeypatch):
+    policies = dict.fromkeys(range(SIZE), DEFAULTS)
+    assert len(Cluster(terms=parameters, policies=policies).play().reports) == SIZE
+    monkeypatch.setattr(flip_limits, "choose_flip_probability", lambda plan, *_: plan.flip_probability)
+    assert not Cluster(terms=parameters, policies=policies).play().reports
+
+
+def test_a_label_with_those_flips_gets_them_again_in_another_roster():
+    plan = roster_plan(classes=2)
+    flip = chosen_flip(FlipLimits(), plan=plan)
+    policy = options.policy_of(max_epsilon=3.0)
+
+    def sent(**allowed):
+        return sent_limits.derive_from_policy(
+            policy, Ledger([release(flip_probability=flip)], **allowed), "1", num_classes=2
+        )
+
+    assert chosen_flip(sent(another_roster=True), plan=plan) == flip > plan.flip_probability
+    assert sent() is None
 
 
 def test_a_label_that_is_released_again_keeps_its_flip_probability():
@@ -157,7 +208,7 @@ def test_a_budget_is_a_limit_on_the_local_epsilon():
     assert 1.4999 < local_epsilon(limits.least_flip, 10) <= 1.5
 
 
-def test_the_request_does_not_depend_on_the_label_and_has_no_limits_for_two_classes():
+def test_the_request_does_not_depend_on_the_label_and_can_lack_limits_for_two_classes():
     setup = Cluster(terms=TEN_CLASSES, policies={0: STRICT[0]}).setup(0)
     other = dataclasses.replace(setup, example=dataclasses.replace(setup.example, label=7))
     assert setup.manifest_request() == other.manifest_request()
@@ -171,11 +222,16 @@ def test_manifest_check_expects_the_flips_that_the_peer_will_get(tmp_path, monke
     assert main(["keygen", "k"]) == 0
     ten_classes = ["by-hand", "--set=data.name=digits-10"]
     assert main(["manifest", "create", *ten_classes, "--key", "k", "--out", "round"]) == 0
-    max_flip = looser_rosters.planned_flip(3, 3, 1.0, 10)
+    max_flip = max(
+        looser_rosters.planned_flip(3, 3, 1.0, 10),
+        planning.least_roster_flip(3, 3, 1.0, 1 / 400, num_classes=10, rule=Rule.MALICIOUS),
+    )
     _, learner_id = options.keys_of("k")
     check = ["manifest", "check", "round", "--learner", learner_id, "--classes", ",".join(TEN_CLASSES.classes)]
     for margin, status in ((0.01, 0), (-0.01, 1)):
-        assert main([*check, f"--max-local-epsilon={local_epsilon(max_flip, 10) + margin}"]) == status
+        assert (
+            main([*check, "--max-epsilon=1", f"--max-local-epsilon={local_epsilon(max_flip, 10) + margin}"]) == status
+        )
 
 
 @pytest.mark.parametrize("limit", [0.5, 0.1])
@@ -192,3 +248,17 @@ def test_a_limit_with_no_colluders_is_a_limit_against_the_learner():
     assert limits.epsilon == 1.0
     assert limits.colluder_epsilon is None
     assert chosen_flip(limits) == min_flip()
+
+
+def test_the_request_of_a_restarted_peer_does_not_show_whether_it_was_called(tmp_path):
+    """A peer stores its flip at the first call. Against a curious learner, only members that selected it call it."""
+    played = DeployedRound(adversary="curious")
+    requests = {}
+
+    def ask_again(store, event):
+        setup = played.setup(0, store=store, policy=DEFAULTS)
+        requests[type(event)] = setup.manifest_request()
+
+    played.play(tmp_path / "state", stored=ask_again)
+    assert requests[CommittedTo] == requests[Flipped]
+    assert requests[Flipped].limits == FlipLimits()

@@ -45,7 +45,7 @@ def test_first_use_says_so_and_asks_for_the_address_and_then_for_the_features(ac
     assert status == 0
     assert terminal.prompts[:2] == ["The organiser's address: ", "public 'age' (usually 20 to 40): "]
     assert "This is your first use" in terminal.screen
-    assert "Reported among 8: epsilon 1 at delta 1/64" in terminal.screen
+    assert "Reported among 8: epsilon 1 at delta 1/400" in terminal.screen
     assert account.setups[0].example.features == (27.0,)
 
 

@@ -166,6 +166,6 @@ def test_a_slip_at_the_consent_does_not_end_the_dialogue(account, replies):
 def test_the_result_explains_the_local_epsilon(account):
     _, terminal = account.talk()
     assert (
-        "local epsilon 2.34. The local epsilon holds even against an organiser with allies: from this round, a guess"
-        " between two equally likely answers is right at most 92 times in 100."
+        "local epsilon 1.95. The local epsilon holds even against an organiser with allies: from this round, a guess"
+        " between two equally likely answers is right at most 88 times in 100."
     ) in terminal.screen

@@ -17,7 +17,8 @@ from p2p_labeldp.network.exits import Exit
 from p2p_labeldp.optional.sites import codes, invitation
 from p2p_labeldp.optional.sites.endings import Ending
 
-JOIN = ["join", "heart.invite", "patients.csv", "--site", "Graz"]
+BY_DEFAULT = ["join", "heart.invite", "patients.csv", "--site", "Graz"]
+JOIN = [*BY_DEFAULT, "--max-delta=0.2"]  # for clusters of three
 
 
 @pytest.fixture
@@ -59,7 +60,7 @@ def test_the_code_is_typed_once_in_any_spelling_and_line_ends_do_not_matter(code
 def test_a_renamed_table_does_not_get_a_second_directory(code, capsys):
     assert main([*JOIN, "--code", code]) == 0
     Path("patients.csv").rename("renamed.csv")
-    renamed = ["join", "heart.invite", "renamed.csv", "--site", "Graz", "--code", code]
+    renamed = ["join", "heart.invite", "renamed.csv", "--site", "Graz", "--code", code, "--max-delta=0.2"]
     assert main(renamed) == 2
     assert f"--state: missing; Graz has used {in_quotes(Path.cwd() / 'patients.csv.site')}" in capsys.readouterr().err
     assert not Path("renamed.csv.site").exists()
@@ -74,7 +75,7 @@ def test_other_rows_get_a_second_directory_only_while_the_first_has_released_not
     progress = Path("patients.csv.site/progress.json")
     progress.write_text(json.dumps(json.loads(progress.read_text()) | {"attempts": attempts}))
     Path("other.csv").write_text("age,diagnosis\n62,yes\n")
-    other = ["join", "heart.invite", "other.csv", "--code", code, "--site"]
+    other = ["join", "heart.invite", "other.csv", "--code", code, "--max-delta=0.2", "--site"]
     assert main([*other, "Graz"]) == status
     assert main([*other, "Lyon"]) == main([*other, "Graz", "--state", "chosen"]) == 0
 
@@ -141,12 +142,24 @@ def test_a_site_refuses_a_study_above_its_limit(code, limit):
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize("limit", ["--max-epsilon=2", "--max-epsilon=inf", "--max-local-epsilon=9"])
+@pytest.mark.parametrize("limit", ["--max-epsilon=2", "--max-epsilon=inf"])
 def test_a_site_without_a_limit_refuses_an_epsilon_above_1(code, capsys, limit):
     join = [*JOIN, "--code", codes.code_of(new_invitation(epsilon=2.0).digest)]
     assert main(join) == 5
     assert "this round needs at least --max-epsilon 2. Nothing" in " ".join("".join(capsys.readouterr()).split())
     assert main([*join, limit]) == 0
+
+
+@pytest.mark.parametrize("limit", [[], ["--max-local-epsilon=9"]])
+def test_a_site_refuses_a_large_delta_by_default_and_accepts_it_as_advised(code, capsys, limit):
+    assert main([*BY_DEFAULT, "--code", code, *limit]) == 5
+    assert "needs at least --max-delta 0.112. Nothing was sent" in " ".join("".join(capsys.readouterr()).split())
+    assert main([*BY_DEFAULT, "--code", code, *limit, "--max-delta=0.112"]) == 0
+
+
+def test_a_limit_on_the_local_epsilon_admits_no_study_with_a_larger_epsilon(code):
+    code = codes.code_of(new_invitation(epsilon=2).digest)
+    assert main([*JOIN, "--code", code, "--max-local-epsilon=9"]) == 5
 
 
 def test_a_site_is_warned_of_a_large_delta_and_can_refuse_it(code, capsys, refusal):

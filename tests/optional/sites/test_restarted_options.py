@@ -54,6 +54,7 @@ def in_a_round(monkeypatch, **changes):
     Path("own.csv").write_text("age,diagnosis\n50,yes\n")
     Path("other.csv").write_text("age,diagnosis\n50,no\n")
     first = {"INVITATION": "heart.invite", "TABLE": "own.csv", "--site": "Graz", "--state": "Graz"}
+    first["--max-delta"] = "0.2"  # for clusters of three
     first["--listen"] = f"{five_sites.HOST}:{study.places['Graz'].port}"
 
     def join(changes):

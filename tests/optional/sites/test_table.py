@@ -27,7 +27,7 @@ def join(monkeypatch, capsys):
 
     def run(file, *options, **study):
         code = codes.code_of(new_invitation(max_rows=20, **study).digest)
-        status = main(["join", "heart.invite", file, "--site", "Graz", "--code", code, *options])
+        status = main(["join", "heart.invite", file, "--site", "Graz", "--code", code, "--max-delta=0.2", *options])
         return status, rows, capsys.readouterr().err
 
     monkeypatch.setattr("p2p_labeldp.optional.sites.site.take_part", take_part)

@@ -1,4 +1,4 @@
-"""A real peer without options accepts only resampling with an epsilon of at most 1, and says what a round needs."""
+"""A real peer without options accepts only resampling with epsilon 1 at delta 1/400, and says what a round needs."""
 
 import math
 import random
@@ -90,7 +90,7 @@ def delta_at_epsilon_1(signed, size, num_classes):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_peer_without_options_refuses_with_its_label_free_or_has_an_epsilon_of_at_most_1(seed):
+def test_a_peer_without_options_refuses_with_its_label_free_or_has_epsilon_1_at_a_delta_of_1_in_400(seed):
     rng = random.Random(seed)
     seen = Counter()
     for _ in range(50):
@@ -105,7 +105,7 @@ def test_a_peer_without_options_refuses_with_its_label_free_or_has_an_epsilon_of
         signed, size = rosters.reopen(envelope, keys=keys(1)).roster, len(members)
         num_classes = len(opened.label_space)
         if signed.adversary == "malicious":
-            assert delta_at_epsilon_1(signed, size, num_classes) <= (1 + 1e-6) / size**2
+            assert delta_at_epsilon_1(signed, size, num_classes) <= (1 + 1e-6) / 400
         else:  # a malicious learner can find out the flipped label
             assert (1 - signed.flip_probability) * (num_classes - 1) <= math.e * signed.flip_probability
         seen["accepted"] += 1
@@ -138,10 +138,9 @@ def test_an_honest_round_is_accepted_with_the_limits_that_its_refusals_name_and_
         ({}, (1.0, None, "resampling")),
         ({"max_delta": 0.01, "minimum_size": 50, "trust_learner": True}, (1.0, None, "resampling")),
         ({"max_epsilon": 3.0}, (3.0, None, "resampling")),
-        ({"has_budget": True}, (None, None, "resampling")),
-        ({"colluders": 0, "max_colluder_epsilon": 2.0}, (None, None, "resampling")),
-        ({"colluders": 1, "max_colluder_epsilon": 2.0}, (None, None, None)),
-        ({"max_local_epsilon": 4.0}, (None, 4.0, None)),
+        ({"colluders": 0, "max_colluder_epsilon": 2.0}, (1.0, None, "resampling")),
+        ({"colluders": 1, "max_colluder_epsilon": 2.0}, (1.0, None, None)),
+        ({"max_local_epsilon": 4.0}, (1.0, 4.0, None)),
         ({"mechanism": "masked_counts"}, (1.0, None, "masked_counts")),
         ({"max_epsilon": math.inf}, (None, None, None)),
         ({"max_epsilon": math.inf, "mechanism": "resampling"}, (None, None, "resampling")),
@@ -151,9 +150,48 @@ def test_an_honest_round_is_accepted_with_the_limits_that_its_refusals_name_and_
         ({"updates": True, "max_epsilon": math.inf}, (None, None, None)),
     ],
 )
-def test_a_default_gives_way_only_to_a_limit_that_bounds_the_same(given, expected):
+def test_a_default_of_epsilon_gives_way_only_to_the_same_limit(given, expected):
     policy = policy_of(**given)
     assert (policy.epsilon, policy.local_epsilon, policy.mechanism) == expected
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({}, 1 / 400),
+        ({"max_local_epsilon": 7.0, "minimum_size": 2, "trust_learner": True}, 1 / 400),
+        ({"colluders": 1, "max_colluder_epsilon": 2.0}, 1 / 400),
+        ({"max_delta": 0.2}, 0.2),
+        ({"max_epsilon": 1.0}, None),
+        ({"max_epsilon": math.inf}, None),
+    ],
+)
+def test_the_default_of_delta_holds_wherever_that_of_epsilon_does(given, expected):
+    assert policy_of(**given).delta == expected
+
+
+def honest_round(size, **fields):
+    """Returns a round whose learner gives a roster only the flips of its target, as version 0.16.0 does."""
+    opened = open_round(study=False, **fields)
+    members = sorted(range(1, 1 + size), key=lambda number: keys(number).peer_id)
+    return opened, members, roster(members, opened=opened, adversary="malicious")
+
+
+@pytest.mark.parametrize("limits", [{"max_local_epsilon": 70.0}, {"colluders": 1, "max_colluder_epsilon": 70.0}])
+@pytest.mark.parametrize("noise", [{"target_epsilon": 5.6}, {"target_epsilon": None, "flip_probability": 0.001}])
+def test_a_further_limit_admits_no_larger_epsilon(noise, limits):
+    driver = offered(*honest_round(20, **noise), **limits)
+    assert driver.end.outcome is Outcome.REFUSED
+    assert driver.label_is_untouched
+    assert list(named_limits(driver.rejections[0])) == ["max_epsilon"]
+
+
+def test_twenty_members_meet_the_default_of_delta_and_nineteen_need_more_flips():
+    assert offered(*honest_round(20, target_epsilon=1.0)).machine.state is PeerState.EXCHANGING
+    driver = offered(*honest_round(19, target_epsilon=1.0))
+    assert driver.end.outcome is Outcome.REFUSED
+    assert driver.label_is_untouched
+    assert named_limits(driver.rejections[0]) == {"max_delta": 0.00278}
 
 
 @pytest.mark.parametrize(
@@ -204,6 +242,7 @@ NO_FLIPS = {"target_epsilon": None, "flip_probability": 0.0}
     ("parameters", "after"),
     [
         ({}, JoinedAs),
+        ({}, CommittedTo),  # its roster has too few flips for the default of delta
         (WEAK, CommittedTo),
         (WEAK, Flipped),
         (NO_FLIPS, Flipped),
@@ -224,6 +263,10 @@ def test_a_label_that_is_still_free_gets_the_defaults_and_its_round_is_kept(tmp_
         restarted(tmp_path / "state", parameters, after=after)
     assert named_limits(caught.value.message.partition(". The")[0]) == needed
     assert not restarted(tmp_path / "other", parameters, after=after, **needed).over
+
+
+def test_a_spent_label_goes_on_although_its_other_limit_no_longer_lifts_the_default(tmp_path):
+    assert not restarted(tmp_path / "state", WEAK, after=CommittedTo, max_local_epsilon=30.0).over
 
 
 def test_a_limit_that_is_given_holds_even_for_a_spent_label(tmp_path):

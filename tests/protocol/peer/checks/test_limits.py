@@ -118,6 +118,7 @@ def test_a_study_treats_a_limit_as_declared(limit, monkeypatch):
 
     def takes_part(values):
         options = as_options({name: value for name, value in values.items() if BY_NAME[name] in OF_STUDIES})
+        options.setdefault("--max-epsilon", "1")  # the default of delta would refuse so small a study
         status = main([*join, *(word for pair in options.items() for word in pair if word)])
         assert status in (Exit.REPORTED, Exit.REFUSED)
         return status == Exit.REPORTED
