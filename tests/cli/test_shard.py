@@ -204,9 +204,7 @@ def test_a_restarted_shard_repeats_its_status(shard_that_ends, endings, status):
     assert shard_that_ends(endings, earlier=True) == status
 
 
-def test_docker_gets_no_status_after_which_it_would_restart_such_a_shard(
-    shard_that_ends, tmp_path, monkeypatch, capsys
-):
+def test_in_compose_such_a_shard_gives_docker_no_reason_to_restart_it(shard_that_ends, tmp_path, monkeypatch, capsys):
     (tmp_path / guard_locks.UNGUARDED).touch()
     monkeypatch.setenv(guard_locks.FOLDER_VARIABLE, str(tmp_path))
     assert shard_that_ends(["refused"]) == 0

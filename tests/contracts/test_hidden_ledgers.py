@@ -1,7 +1,7 @@
 """No party takes a ledger or a key that it cannot see for a lost or a new one.
 
-A broken link stands for a disk that is not mounted. A link to itself stands for every other error of the system, such as
-a closed folder, which would not stop a test that runs as root.
+A broken link stands for a disk that is not mounted. A link to itself stands for every other error of the system, such
+as a closed folder, which would not stop a test that runs as root.
 """
 
 import asyncio

@@ -64,6 +64,7 @@ def advice(study: Study) -> list[str]:
         more_rows = ", and raise max_rows or invite more sites" if study.most_rows < _ADVISED_SIZE else ""
         lines.append(
             f"warning: delta is 1/{study.minimum_size**2}, because a cluster can have only {study.minimum_size} rows."
+            " `join` refuses that by default."
             f" For 1/{_ADVISED_SIZE**2}, set clusters.minimum_size = {_ADVISED_SIZE}{more_rows}."
         )
     if study.clusters.count == 1:

@@ -8,6 +8,7 @@ from support.rounds.round_setup import LEARNER_ADDRESS
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.dialogue import terminal
 from p2p_labeldp.cli.output.owner_instructions import offer_dialogue
+from p2p_labeldp.protocol import flip_limits
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.runtime.address import Address
 
@@ -21,7 +22,16 @@ def test_the_usual_limits_reach_the_peer(account):
     account.talk()
     policy = account.setups[0].policy
     assert (policy.epsilon, policy.minimum_size, policy.mechanism) == (1.0, 8, "resampling")
+    assert policy.delta == 1 / 400
     assert not policy.trust_learner
+
+
+def test_a_small_group_without_the_flips_for_the_default_delta_leaves_the_answer_unused(account, monkeypatch):
+    monkeypatch.setattr(flip_limits, "choose_flip_probability", lambda plan, *_: plan.flip_probability)
+    status, screen = account.talk()
+    assert status == 3
+    assert "Ask the organiser to update" in screen.screen
+    assert "--max-delta" not in screen.screen
 
 
 @pytest.mark.medium
@@ -46,6 +56,7 @@ def test_typed_numbers_loosen_the_limits_only_as_far_as_the_round_needs(account)
     account.round = question(target_epsilon=2.0, minimum_size=5)
     assert account.talk({LOOSEN: ["yes", "99,5", "3"]})[0] == 0
     assert (account.setups[0].policy.epsilon, account.setups[0].policy.minimum_size) == (2.0, 5)
+    assert account.setups[0].policy.delta is None
 
 
 @pytest.mark.parametrize(

@@ -85,6 +85,14 @@ def test_a_link_shares_the_lock_and_the_content_of_its_target(file):
             pass
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs symbolic links, for which Windows asks a privilege")
+def test_a_broken_link_begins_no_new_state(tmp_path):
+    (link := tmp_path / "link").symlink_to("unmounted")
+    with pytest.raises(ConfigurationError, match="which is not there"), node_state.open_state_file(link, ADA, CODEC):
+        pass
+    assert not link.exists()
+
+
 def test_a_file_belongs_to_its_key_before_anything_is_saved(tmp_path):
     (tmp_path / "state").touch()
     with node_state.open_state_file(tmp_path / "state", ADA, CODEC) as kept:

@@ -145,7 +145,7 @@ def test_a_site_refuses_a_study_above_its_limit(code, limit):
 @pytest.mark.parametrize("limit", ["--max-epsilon=2", "--max-epsilon=inf"])
 def test_a_site_without_a_limit_refuses_an_epsilon_above_1(code, capsys, limit):
     join = [*JOIN, "--code", codes.code_of(new_invitation(epsilon=2.0).digest)]
-    assert main(join) == 5
+    assert main(join) == main([*join, "--max-local-epsilon=9"]) == 5
     assert "this round needs at least --max-epsilon 2. Nothing" in " ".join("".join(capsys.readouterr()).split())
     assert main([*join, limit]) == 0
 
@@ -155,11 +155,6 @@ def test_a_site_refuses_a_large_delta_by_default_and_accepts_it_as_advised(code,
     assert main([*BY_DEFAULT, "--code", code, *limit]) == 5
     assert "needs at least --max-delta 0.112. Nothing was sent" in " ".join("".join(capsys.readouterr()).split())
     assert main([*BY_DEFAULT, "--code", code, *limit, "--max-delta=0.112"]) == 0
-
-
-def test_a_limit_on_the_local_epsilon_admits_no_study_with_a_larger_epsilon(code):
-    code = codes.code_of(new_invitation(epsilon=2).digest)
-    assert main([*JOIN, "--code", code, "--max-local-epsilon=9"]) == 5
 
 
 def test_a_site_is_warned_of_a_large_delta_and_can_refuse_it(code, capsys, refusal):

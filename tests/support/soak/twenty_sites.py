@@ -180,7 +180,8 @@ def assemble(study, options):
     for index, name in enumerate(study.sites):
         Path(f"{name}.csv").write_text("age,diagnosis\n" + f"{40 + index},{('no', 'yes')[index % 2]}\n" * options.rows)
         port = () if name in OUTGOING else ("--listen", f"{Hosts.address(index)}:7801")
-        study.start(name, "join", "heart.invite", f"{name}.csv", "--site", name, "--code", code, *port)
+        limit = ["--max-epsilon", "1"]  # by default, a site refuses clusters of fewer than 20 rows
+        study.start(name, "join", "heart.invite", f"{name}.csv", "--site", name, "--code", code, *limit, *port)
     for name in study.sites:
         code = until(lambda name=name: re.search(r"Site code.*: (\S+)\. Waiting", log(name)))[1]
         study.office("admit", code, "heart.invite", "--key", "office.key")
