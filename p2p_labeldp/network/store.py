@@ -55,6 +55,7 @@ from p2p_labeldp.protocol.stored_events import (
 )
 from p2p_labeldp.runtime.sockets import open_files
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import is_present
 
 APPLICATION_ID = 0x70326C64  # "p2ld"
 
@@ -128,7 +129,7 @@ class Store:
         self.path = path
         self._another_roster = another_roster
         self._label_budget = label_budget
-        fresh = not path.exists()
+        fresh = not is_present(path, field="--state")
         try:
             if fresh:  # SQLite would use the umask for its mode, also for the mode of the write-ahead log
                 os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o600))

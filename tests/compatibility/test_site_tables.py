@@ -24,7 +24,8 @@ def join(monkeypatch, site_surroundings, capsys):
         return Ending(Exit.REPORTED, "reported")
 
     def run(table):
-        return main(["join", "heart.invite", table, "--site", "Graz", "--state", "Graz"]), capsys.readouterr().err
+        status = main(["join", "heart.invite", table, "--site", "Graz", "--state", "Graz", "--max-delta=0.2"])
+        return status, capsys.readouterr().err
 
     monkeypatch.setattr("p2p_labeldp.optional.sites.site.take_part", take_part)
     examples = [Example(features=(float(age),), label=1) for age in AGES]

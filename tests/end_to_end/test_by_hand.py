@@ -78,7 +78,7 @@ def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, start, kind)
     (cluster,) = result["clusters"]
     assert (cluster["size"], cluster["delta"]) == (3, 1 / 9)
     assert cluster["epsilon"] <= 1
-    assert cluster["flip_probability"] == pytest.approx(0.108, abs=1e-3)
+    assert cluster["flip_probability"] == pytest.approx(0.186, abs=1e-3)  # for the peers' default of delta
     noisy = np.loadtxt(tmp_path / "out" / "noisy.csv", delimiter=",", skiprows=1)
     assert noisy.shape == (3, 32)
     assert set(noisy[:, -1]) <= {0, 1}

@@ -85,7 +85,7 @@ def test_a_new_question_gets_a_new_flip_and_the_same_question_does_not():
         for text in answer(f"{command} --another-roster", "yes", outcome=r"refused \(policy\)"):
             assert "joined" not in text
             [needed] = set(re.findall(r"needs at least --max-epsilon ([\d.]+\d)", text))
-        by_the_guide = command.replace("--max-epsilon 1", f"--max-local-epsilon {needed} --another-roster")
+        by_the_guide = command.replace("--max-epsilon 1", f"--max-epsilon {needed} --another-roster")
         for text in answer(by_the_guide, "yes", outcome="reported"):
             assert text.index(f"{round_id('first')[:16]}, so {REUSE}") < text.index("joined")
 

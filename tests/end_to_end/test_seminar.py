@@ -49,7 +49,7 @@ def start_and_finish(organiser, windows):
     organiser.shows(f"{len(windows)} of 12 joined")
     organiser.type("start\n")
     for window in windows:
-        window.shows(f"Reported among {len(windows)}: epsilon 1 at delta 1/{len(windows) ** 2},")
+        window.shows(f"Reported among {len(windows)}: epsilon 1 at delta 1/400,")
     assert [window.status() for window in (*windows, organiser)] == [0] * (len(windows) + 1)
 
 

@@ -158,13 +158,13 @@ def test_a_site_refuses_a_large_delta_by_default_and_accepts_it_as_advised(code,
 
 
 def test_a_site_is_warned_of_a_large_delta_and_can_refuse_it(code, capsys, refusal):
-    assert main([*JOIN, "--code", code, "--max-delta=0.0025"]) == 5
+    assert main([*BY_DEFAULT, "--code", code, "--max-delta=0.0025"]) == 5
     said = "".join(capsys.readouterr())
     assert "above 1/400" in said
     assert "above --max-delta 0.0025; this round needs at least --max-delta 0.112. Nothing was sent" in " ".join(
         said.split()
     )
-    assert "--max-delta: 2.0 given" in refusal(*JOIN, "--code", code, "--max-delta=2")
+    assert "--max-delta: 2.0 given" in refusal(*BY_DEFAULT, "--code", code, "--max-delta=2")
 
 
 @pytest.mark.medium
@@ -241,6 +241,6 @@ def test_a_terminal_gets_the_lines_of_a_site_in_its_own_width(code, monkeypatch,
     monkeypatch.setattr("p2p_labeldp.reports.terminal.layout.is_terminal", lambda _file: True)
     monkeypatch.setattr("sys.stdin", io.StringIO(code))
     monkeypatch.setenv("COLUMNS", "80")
-    assert main([*JOIN, "--max-delta=0.0025"]) == 5
+    assert main([*BY_DEFAULT, "--max-delta=0.0025"]) == 5
     shown = re.sub(r"\x1b\[[\d;]*m", "", "\n".join(capsys.readouterr()))
     assert [line for line in shown.splitlines() if len(line) > 80] == []
