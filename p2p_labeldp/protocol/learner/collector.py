@@ -9,9 +9,9 @@
 When the round is over, ``reports`` has the examples for the training, and the learner drops the key that opens reports.
 
 The class is sans-I/O: messages and the time come in, and effects go out (``runtime.machine``). ``state`` lists which
-messages it answers in which state. After a restart, it restores the rosters, pools, certificates, reports and receipts
-from its log, and in a round with a grace period also the peer records, the peers that have left and the clusters that
-it has given up. It does not store whom the members have reached, because their next polls say that again, except in a
+messages it answers in which state. After a restart, it restores the peer records, rosters, pools, certificates, reports
+and receipts from its log, and in a round with a grace period also the peers that have left and the clusters that it has
+given up. It does not store whom the members have reached, because their next polls say that again, except in a
 round with relaying (``mail_pool``).
 """
 
@@ -192,9 +192,9 @@ class Collector(StateMachine):
         if self.state is CollectorState.GATHERING:
             self._joining.start(now, restarted=bool(self._log), listened=self.listened)
         else:
-            has_timetable = any(isinstance(event, TimedBy) for event in self._log)
+            timetable = next((event.timetable for event in self._log if isinstance(event, TimedBy)), b"")
             self._pools.start(now, listened=self.listened)
-            self._signer.resume(now, has_timetable=has_timetable)
+            self._signer.resume(now, timetable=timetable)
             self._stragglers.resume(now)
         self._log = []
         self.set_alarm("end", self.opened.manifest.limit)

@@ -4,13 +4,13 @@
     up to half a gossip period before       It joins again with the same record. It abstains if there is too little time
     the join deadline                       left to find its cluster.
     later, without an accepted roster       It requests the roster again, which must list all members that it knew.
-    with a roster, without a pool           It repeats all calls with the same selection. Against a curious learner, it
-                                            is ready only if it is back in time to answer the calls of the others.
+    with a roster, without a pool           It keeps the answers of which it has told the learner, and repeats its
+                                            calls with the same selection. Against a curious learner, it calls all
+                                            members if it has missed the time for calls.
     with a pool                             It asks the learner for the quorum certificate of the same pool.
     after its report was sent               It sends the same report again.
 
-A peer *abstains* if it sends no report because one would break the guarantee. It is *ready* if it was able to answer
-every call.
+A peer *abstains* if it sends no report because one would break the guarantee.
 
 In a round with a grace period, a peer without a roster can ask for it until that period ends. The peer waits for an
 absent learner until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent, which
@@ -45,6 +45,7 @@ from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import (
     Abandoned,
     AskedFor,
+    Claimed,
     CommittedTo,
     EndedIn,
     GatheredThese,
@@ -73,6 +74,7 @@ class Past:
     committed: CommittedTo | None = None  # the roster that it accepted
     timed: TimedBy | None = None  # earlier deadlines that the learner has signed
     asked: AskedFor | None = None  # its selected member
+    claimed: Claimed | None = None  # its last poll that claimed more than the earlier ones
     reported: ReportedAs | None = None
     ended: EndedIn | Abandoned | None = None
     lists: list[TookList] = field(default_factory=list)  # lists of members that it accepted in a masked sum
@@ -250,6 +252,8 @@ def _replay_event(past: Past, event: Event) -> None:
             past.timed = event
         case AskedFor():
             past.asked = event
+        case Claimed():
+            past.claimed = event
         case TookList():
             past.lists.append(event)
         case TookPool():

@@ -192,6 +192,7 @@ class SumCollector(Collector):
             ended=partial(self._on_sum, group),
             beat=self._retry_interval,
             has_grace_period=bool(self._grace_period),
+            signed_at=signed_at,
         )
 
     def _on_tick(self, now: float) -> None:

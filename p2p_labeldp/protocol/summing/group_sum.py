@@ -39,6 +39,7 @@ class GroupSum:
         ended: Called with ``now`` when the adder has its total or has failed.
         beat: The retry interval: seconds until a failed request is retried.
         has_grace_period: Whether the round can outlast its deadlines.
+        signed_at: When the roster was signed, from which the first step counts.
     """
 
     def __init__(
@@ -52,6 +53,7 @@ class GroupSum:
         ended: Callable[[float], None],
         beat: float = 0.5,
         has_grace_period: bool = False,
+        signed_at: float = 0.0,
     ) -> None:
         self.adder = adder
         self._out = machine
@@ -66,7 +68,7 @@ class GroupSum:
         self._left_places: set[int] = set()
 
         # The current step
-        self._started_at = 0.0
+        self._started_at = signed_at  # a restart does not renew it, because the members have backed off meanwhile
         self._news_at = 0.0
         self._ticked_at = 0.0
         self._retries: Retries | None = None  # None until the step has begun
@@ -77,6 +79,7 @@ class GroupSum:
             self.adder.take(event.place, wire.decode(event.reply))
         else:
             self.adder.end_step()
+            self._started_at = event.at
 
     def tick(self, now: float) -> None:
         """Ends the current step of the sum if it is complete or overdue, and begins the next one."""
@@ -84,6 +87,7 @@ class GroupSum:
         if adder.step is not Step.ENDED and (not adder.waiting or self._is_overdue(now)):
             self._out.persist(StepEnded(peer=self._out.name, at=now, group=self._group))
             adder.end_step()
+            self._started_at = now
             if self._retries is not None:
                 self._retries.stop()
             self._retries = None
@@ -91,7 +95,6 @@ class GroupSum:
             self._on_ended(now)
         elif self._retries is None:
             self._retries = Retries(self._out, f"sum {self._group}", self._retry_policy)
-            self._started_at = now
             self._news_at = now
             self._ticked_at = now
             for place in sorted(adder.waiting):

@@ -81,10 +81,10 @@ def test_the_learner_does_not_wait_to_the_end_for_a_member_of_the_pool_that_has_
     assert cluster.learner.complete
 
 
-def test_a_member_that_restarts_after_it_was_ready_stays_in_the_pool():
+def test_a_member_that_restarts_after_it_was_ready_stays_in_the_pool_and_reports():
     cluster = Cluster("curious", crash=crash_after_roster(6, LAST))
     cluster.network.at(DEADLINES.exchange + 2, cluster.start, 0)
-    assert set(cluster.play().reports) == {1, 2, 3, 4}
+    assert set(cluster.play().reports) == {0, 1, 2, 3, 4}
 
 
 def test_a_member_that_is_back_just_in_time_gets_another_attempt_of_every_call():

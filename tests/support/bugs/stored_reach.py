@@ -4,16 +4,14 @@ from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 
 
 def store_the_reach(patch):
-    reaches, begin, take = {}, MemberCalls.begin, MemberCalls.take_answer
+    begin = MemberCalls.begin
+
+    def recall_only_the_reach(self, reach, _sealed_label):
+        self.stored_reach = reach
 
     def begin_with_stored_reach(self, now):
         begin(self, now)
-        self._unanswered &= ~reaches.get((self._me, self._roster.digest), 0)
+        self._unanswered &= ~getattr(self, "stored_reach", 0)
 
-    def take_and_store(self, *answer):
-        valid = take(self, *answer)
-        reaches[self._me, self._roster.digest] = self.reach
-        return valid
-
+    patch.setattr(MemberCalls, "recall", recall_only_the_reach)
     patch.setattr(MemberCalls, "begin", begin_with_stored_reach)
-    patch.setattr(MemberCalls, "take_answer", take_and_store)

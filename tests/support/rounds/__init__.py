@@ -20,8 +20,9 @@ if the rules share the tested code.
 
 The other modules have narrower uses:
 
-- Special rounds: ``restarting_peers`` crashes a party at any stored event, ``waiting_round`` lets a test start and stop
-  parties, ``early_endings`` ends phases before their deadlines, and ``attacked_round`` prepares attacks and replays.
+- Special rounds: ``restarting_peers`` crashes a party at any stored event, and ``every_restart`` restarts parties of a
+  real round after any effect. ``waiting_round`` lets a test start and stop parties, ``early_endings`` ends phases
+  before their deadlines, and ``attacked_round`` prepares attacks and replays.
   ``cheating_learner`` has a Byzantine learner that acts at random. ``chosen_scenarios`` runs the search for faults on
   single seeds.
 - Rounds for people to read: ``transcript`` writes a round down, and ``transcribed_rounds`` has the eight that are kept.

@@ -159,7 +159,7 @@ class MailPool(CertifiedPool):
         except ProtocolError as exc:
             return self._out.refusal_with("malformed", f"{type(poll).__name__}: {cause(exc)}")
 
-        # Each visit begins with an empty reachable set. But answers that the member has found valid once are in this
+        # A member need not store its reachable set between visits. Answers that it has found valid once are in this
         # reply again, and it takes them before any pool. So they still count, also if the visit breaks off.
         still_reached = self._reaches.get(place, 0) & self._mailbox.answerers(place)
         reach = pool.bitmap(claimed_reach | still_reached, self._size)

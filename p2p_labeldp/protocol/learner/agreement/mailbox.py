@@ -6,8 +6,7 @@ answers. It also limits the storage. In a roster of s members, nobody can store 
 messages.
 
 There are no acknowledgements. A call is delivered until it has an answer, and an answer whenever the reachable set of
-its recipient lacks the sender. A member that restarts has an empty set, and so gets its answers again without storing
-them.
+its recipient lacks the sender. So a member that restarts gets all answers again that it has not stored.
 
 No guarantee depends on this module, because the proof treats the mailbox as a part of a malicious learner.
 """

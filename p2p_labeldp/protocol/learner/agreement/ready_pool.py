@@ -4,11 +4,15 @@ A member calls only the member that it selected, and keeps the result secret. So
 *ready* to answer calls: it then claims to reach everyone, and otherwise nobody. The pool consists of the ready members.
 It is final at once, because such a learner sends all members the same one. ``cluster_pool`` decides how long the
 learner waits.
+
+A member that has missed the time for calls catches up by calling all members, and its polls say who has answered. It
+counts as ready, but it can report only if it has reached the whole pool.
 """
 
 from dataclasses import replace
 
 from p2p_labeldp.events import Pooled
+from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.agreement.cluster_phase import ClusterTransition
 from p2p_labeldp.protocol.learner.agreement.cluster_pool import ClusterPool, to_bitset
 from p2p_labeldp.protocol.learner.agreement.pool_choice import PoolChoice
@@ -29,15 +33,15 @@ class ReadyPool(ClusterPool):
         """A member that was ready has answered all calls, even if it has restarted since and now denies it."""
         super()._keep_reach(place, reach | self._reaches.get(place, 0), now)
 
-    def _is_final(self, _reach: int) -> bool:
-        """A member polls only when the exchange is over."""
-        return True
+    def _is_final(self, reach: int) -> bool:
+        """A member polls only when the exchange is over, unless it is catching up."""
+        return reach in (0, pool.everyone(self._size))
 
     def _best_choice(self, minimum: int) -> PoolChoice | None:
         ready = to_bitset(place for place, reach in self._reaches.items() if reach)
         if ready.bit_count() < minimum:
             return None
-        return PoolChoice(ready, ready.bit_count())
+        return PoolChoice(ready, reporters=sum(not ready & ~reach for reach in self._reaches.values()))
 
     def recall(self, event: Pooled | Certified | GaveUp) -> None:
         super().recall(event)

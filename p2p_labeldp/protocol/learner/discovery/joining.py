@@ -17,8 +17,8 @@ the quorum (``early_start``).
 In a round with relaying, the rosters leave out the outbound-only peers that have stopped coming (``attendance``). Until
 it is clear who they are, the learner signs nothing, also after the join deadline (``postponement``).
 
-After a restart the learner still has the addresses of the peers, and in a round with a grace period their records. It
-requests what it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
+After a restart the learner still has the addresses and records of the peers. It requests what it lacks. If the join
+deadline has passed meanwhile, it signs the rosters a few gossip periods later.
 """
 
 import math

@@ -4,9 +4,9 @@ It gets the first addresses from peers that request the manifest. From these pee
 cluster, it requests peer records by gossip. If the round expects a known number of peers (its ``quorum``), each peer
 also sends its own record to the learner, so that joining can end as soon as the last peer is there.
 
-In a round with a grace period every peer sends its record, and the learner stores it before it replies. After a restart
-it could not collect the records again, because their peers may be asleep, or no longer gossip. Such a learner also
-takes the new record of a member that has moved after the rosters were signed, so that the other members can find it.
+The learner stores each record before it replies. After a restart it could not collect the records again, because their
+peers may be asleep, or no longer gossip. In a round with a grace period, every peer sends its record. Such a learner
+also takes the new record of a member that has moved after the rosters were signed, so that the others can find it.
 """
 
 import random
@@ -63,8 +63,8 @@ class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
     It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``late`` gets ``now``,
-    and returns how many peers do not count for the quorum because they are overdue. ``stored`` is called with new
-    records and ``now`` when they are stored, until joining is over.
+    and returns how many peers do not count for the quorum because they are overdue. In a round with a grace
+    period, ``stored`` is called with new records and ``now`` when they are stored, until joining is over.
     """
 
     def __init__(
@@ -418,9 +418,9 @@ class PeerDiscovery:
                 reasons.append(reason)
                 self._machine.reject(reason, now)
 
-        if to_store and self._manifest.grace_period:
+        if to_store:
             self._machine.persist(Recorded(peer=self._machine.name, at=now, records=tuple(to_store)))
-            if not self._is_over:
+            if self._manifest.grace_period and not self._is_over:
                 self._on_stored(added, now)
         if added:
             self._news_at = now

@@ -42,6 +42,7 @@ class EarlyEndings:
         machine: Outbox,
         opened: OpenedManifest,
         keys: KeyRing,
+        addresses: Mapping[bytes, Address],
         signed: Callable[[bytes, Deadlines, float], None],
         refused: Callable[[bytes, float], None] = lambda _member, _now: None,
         is_wanted: Callable[[bytes], bool] = lambda _member: True,
@@ -49,10 +50,12 @@ class EarlyEndings:
     ) -> None:
         self._machine = machine
         self._manifest = opened.manifest
+        self._addresses = addresses
         self._on_signed = signed
         self.delivery = RosterDelivery(
             machine,
             opened.manifest,
+            addresses=addresses,
             is_wanted=is_wanted,
             on_attempt=on_attempt,
             on_refusal=refused,
@@ -84,10 +87,12 @@ class EarlyEndings:
             self._on_signed(envelope, deadlines, now)
         self._send_rosters(clusters, now, have_records=have_records, timetable=envelope)
 
-    def resume(self, rosters: Iterable[ClusterRoster], addresses: Mapping[bytes, Address], now: float) -> None:
+    def resume(self, rosters: Iterable[ClusterRoster], now: float, *, timetable: bytes) -> None:
         """Sends the rosters again after a restart, without records. A member that lacks some asks for its roster."""
-        clusters = [AddressedRoster(roster, [addresses[member] for member in roster.members]) for roster in rosters]
-        self._send_rosters(clusters, now, have_records=(), timetable=b"")
+        clusters = [
+            AddressedRoster(roster, [self._addresses[member] for member in roster.members]) for roster in rosters
+        ]
+        self._send_rosters(clusters, now, have_records=(), timetable=timetable)
 
     def _send_rosters(
         self, clusters: list[AddressedRoster], now: float, *, have_records: Collection[bytes], timetable: bytes

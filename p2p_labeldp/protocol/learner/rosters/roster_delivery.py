@@ -49,6 +49,7 @@ class RosterDelivery:
     """Owns the messages that members have still to get, and their replies.
 
     Args:
+        addresses: Where the members are now, by id, as far as the learner knows. One can move in a restart.
         is_wanted: Says whether the member with this id can still make use of its roster.
         on_attempt: Called after each reply, with the member's id, whether it has accepted a roster without records, and
             ``now``.
@@ -61,11 +62,13 @@ class RosterDelivery:
         out: Outbox,
         manifest: Manifest,
         *,
+        addresses: Mapping[bytes, Address],
         is_wanted: Callable[[bytes], bool],
         on_attempt: Callable[[bytes, bool, float], None],
         on_refusal: Callable[[bytes, float], None],
         on_finished: Callable[[float], None],
     ) -> None:
+        self._addresses = addresses
         self._is_wanted = is_wanted
         self._on_attempt = on_attempt
         self._on_refusal = on_refusal
@@ -156,7 +159,7 @@ class RosterDelivery:
             elif reply == Refusal("not_yet", retry=True):
                 queue.has_records = True
 
-        return member, message, on_reply
+        return self._addresses.get(member.peer_id, member), message, on_reply
 
     def _note_final_reply(self, member: Address, message: Message, now: float, *, is_accepted: bool) -> None:
         if isinstance(message, RosterReply):

@@ -70,6 +70,7 @@ class RosterSigner:
             machine=out,
             opened=context.opened,
             keys=context.keys,
+            addresses=self.addresses,
             signed=on_timetable,
             refused=on_refusal,
             is_wanted=lambda member: screen_roster_request(member) is None,
@@ -100,15 +101,16 @@ class RosterSigner:
         for peer_id, host, port in event.addresses:
             self.addresses[peer_id] = Address(peer_id, host, port)
 
-    def resume(self, now: float, *, has_timetable: bool) -> None:
-        """Continues after a restart with rosters. It sends them again if the members still need a timetable, instead of
-        waiting for the join deadline."""
+    def resume(self, now: float, *, timetable: bytes) -> None:
+        """Continues after a restart with rosters, and with the stored ``timetable`` unless that is empty.
+
+        It sends both again if members may lack a timetable, because they would wait for the join deadline.
+        """
         self.addresses |= {address.peer_id: address for address in self.recorded_addresses()}  # members may have moved
         running_rosters = (roster for roster in self.rosters.values() if not roster.is_retired)
         untimed_rosters = [roster for roster in running_rosters if roster.adversary != "malicious"]
-        can_sign_timetable = not has_timetable and now < self._deadlines.join
-        if self._context.opened.manifest.grace_period and untimed_rosters and can_sign_timetable:
-            self.early.resume(untimed_rosters, self.addresses, now)
+        if self._context.opened.manifest.grace_period and untimed_rosters and now < self._deadlines.join:
+            self.early.resume(untimed_rosters, now, timetable=timetable)
 
     def take_late_record(self, message: Push, sender: bytes, now: float) -> Message:
         """Answers a peer that sends its record when joining is over, in a round with a grace period."""

@@ -212,8 +212,8 @@ class EarlyPhases:
     def take_timetable(self, envelope: bytes, now: float) -> Message:
         """Verifies and adopts the learner's timetable, a set of earlier deadlines.
 
-        Refuses it if this peer has already called a member, or too little of the exchange phase would remain,
-        or that phase is too short (see ``timeouts``).
+        Refuses it if this peer has already called a member, or if the exchange phase is too short (see ``timeouts``).
+        Unless the peer may catch up later, enough of that phase must also remain.
         """
         if self._schedule.timetable and self._peer.rule is not None:
             return Done() if envelope == self._schedule.timetable else Refusal("second_timetable")
@@ -226,7 +226,7 @@ class EarlyPhases:
         except ProtocolError as exc:
             self._peer.reject(cause(exc), now)
             return self._peer.refusal_with("malformed", f"Begin.timetable: {cause(exc)}")
-        if now > ends.exchange - LEAST_SECONDS:
+        if now > ends.exchange - LEAST_SECONDS and not self._peer.rule.may_be_late:
             return Refusal("too_late")
         if exchange_is_shorter(ends, LEAST_TIMED_SECONDS):
             return Refusal("too_short")

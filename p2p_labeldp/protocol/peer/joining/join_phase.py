@@ -201,9 +201,9 @@ class JoinPhase:
         pending = self._pending
         if pending is None:
             return
-        has_deadline = pending.adversary != "malicious" and not pending.is_for_sum
+        has_deadline = pending.adversary == "curious" and not self._schedule.has_grace_period
         if has_deadline and now >= self._schedule.deadlines.exchange:
-            self._peer.end(Outcome.LATE, None, now)  # under such a roster, the time for calls is over
+            self._peer.end(Outcome.LATE, None, now)  # the time for calls is over, and no pool would wait for this peer
             return
         manifest = self._context.opened.manifest
         if manifest.mail and now > manifest.last_roster_at:

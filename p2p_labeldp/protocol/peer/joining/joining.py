@@ -106,7 +106,10 @@ class PeerJoining:
             self.is_hidden = True
             self._own_record.register(now, then=on_reply)
         else:
-            self._start_gathering(now, past, is_behind=past is not None)
+            has_restarted = past is not None  # the learner may have given up asking it
+            if has_restarted or self._peer.context.opened.manifest.quorum:
+                self.early.send_record(now)
+            self._start_gathering(now, past, is_behind=has_restarted)
 
     def _start_gathering(self, now: float, past: Past | None, *, is_behind: bool) -> None:
         """Starts the alarms of joining. A peer that ``is_behind`` may have missed its roster."""

@@ -1,4 +1,4 @@
-"""In a round with a grace period, a peer polls for its roster, in case it has missed the learner's message.
+"""After a restart, and in a round with a grace period, a peer polls for a roster that it may have missed.
 
 If it knows how many peers to expect (``quorum``), the learner signs the rosters as soon as all peers are there, and
 sends them to the members. A peer that is suspended or down at that moment misses its roster. The join deadline, at
@@ -58,7 +58,8 @@ class RosterWatch:
     def begin(self, now: float, *, restarted: bool = False) -> None:
         """Starts to watch. A round without faults has its rosters before the first request."""
         self._began_at = now
-        if self._context.opened.manifest.grace_period and self._context.opened.manifest.quorum:
+        manifest = self._context.opened.manifest
+        if manifest.quorum and (manifest.grace_period or restarted):
             self._out.set_alarm(ALARM, now if restarted else now + waiting.QUIET_SECONDS, self._ask)
 
     def on_call(self, now: float) -> None:

@@ -125,14 +125,28 @@ class MemberCalls:
     def _sealed_label_length(self) -> int:
         return len(self._sealed_labels.get(self._me, b""))
 
+    def recall(self, reach: int, sealed_label: bytes) -> None:
+        """Restores ``reach`` and ``sealed_label`` after a restart, before ``begin``.
+
+        Only the selected member's label is ever used, so the stored one stands for all. That needs no look at the
+        selection.
+        """
+        for member, place in self._roster.places.items():
+            if reach >> place & 1:
+                self._sealed_labels[member] = sealed_label
+
     def begin(self, now: float) -> None:
-        """Sends the first calls. They are retried until they have a reply, or until ``stop``."""
+        """Sends the first calls. They are retried until they have a reply, or until ``stop``.
+
+        After a restart it also calls the members whose answers it has, because a call ends their backoff.
+        """
         # Every peer seals its own label now. Sealing it on demand would delay a report of its own label, which would be
         # a timing side channel.
         self._sealed_labels[self._me] = self._exchange.seal(self._me, wanted=True)
         self._publish_answer(self._me, now)
         called = self._whom_to_call()
-        self._unanswered = sum(1 << self._roster.places[member] for member in called)
+        unanswered = (member for member in called if member not in self._sealed_labels)
+        self._unanswered = sum(1 << self._roster.places[member] for member in unanswered)
         self._retries = self._make_retries()
         for member in self._to_send_to(called):
             self._hurry_call_to[member] = self._retries.add(partial(self._make_attempt, member), now)

@@ -8,10 +8,8 @@ as reached, until the peer starts again.
 The learner sees every relayed message, and decides when each arrives. So nothing here may depend on the selection:
 which messages a poll carries depends only on which ones have arrived, and which of those were valid.
 
-Nothing is stored. In particular, a peer that restarts has an empty reachable set, and the learner then delivers its
-answers again. Storing that set instead would be a leak. The peer would count members whose sealed labels it no longer
-has, so a learner could deliver the victim's answer last, and would know that any readable report holds the victim's
-label.
+This module stores nothing. After a restart, the learner delivers the answers again that the peer's stored reachable set
+lacks.
 """
 
 from functools import cached_property

@@ -3,7 +3,7 @@
 1. Select. The peer flips its label, selects a member, and stores both.
 2. Call. It sends a ``Call`` to every other member, in random order (``calls``), and answers their calls.
 3. Propose. Meanwhile it sends the learner a ``GetPool`` again and again. Each of these *polls* says whom the peer has
-   reached so far, until a reply brings the pool.
+   reached so far, until a reply brings the pool. The peer stores that set and its sealed label before it says so.
 4. Vote. The peer stores that pool and stops calling. Its next polls carry its signed vote for the pool, the
    *endorsement*, until a reply brings the quorum certificate. That makes the pool final, and so *clears* the peer.
    If the first pool comes with its certificate, the vote is never sent.

@@ -55,6 +55,7 @@ class Polls:
     """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
 
     It owns the backoff and the alarm ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
+    ``before_send`` gets each poll and ``now``, to store what the learner is about to be told.
     The attribute ``confirmed`` is the latest poll if the learner has replied to it, and otherwise None.
 
     In a round with a grace period, ``kinds`` returns the number of kinds of requests that the peer retries.
@@ -71,6 +72,7 @@ class Polls:
         reply_seconds: Callable[[], float],
         request: Callable[[], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],
+        before_send: Callable[[GetPool, float], None] = lambda _poll, _now: None,
         kinds: Callable[[], int] = lambda: 0,
         on_return: Callable[[float], None] = lambda _now: None,
     ) -> None:
@@ -79,6 +81,7 @@ class Polls:
         self._reply_seconds = reply_seconds
         self._request = request
         self._on_reply = on_reply
+        self._before_send = before_send
         self._count_request_kinds = kinds
         self._on_return = on_return
 
@@ -144,6 +147,7 @@ class Polls:
         idle_pause = self._idle_pause(now, since=self._unanswered_since)
         self._out.set_alarm(ALARM, now + max(self._retry_timeout, idle_pause), self._send)
         poll = self._request()
+        self._before_send(poll, now)
         self._latest_poll = poll
         self.confirmed = None
         on_reply = partial(self._take_reply, poll)

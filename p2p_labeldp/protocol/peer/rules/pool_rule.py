@@ -30,7 +30,7 @@ from p2p_labeldp.protocol.peer.rules.channel import ChannelKeys
 from p2p_labeldp.protocol.peer.rules.polls import Polls, PollSchedule
 from p2p_labeldp.protocol.peer.rules.report_delivery import ReportDelivery
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
-from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
+from p2p_labeldp.protocol.stored_events import AskedFor, Claimed, TookPool
 from p2p_labeldp.randomness import Randomness
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
@@ -58,9 +58,9 @@ class PoolRule(ABC):
     """Calls members, takes a pool, and reports.
 
     It owns the pool, and its parts for calls, polls and the report. It takes over the peer's alarms ``EXCHANGE`` and
-    ``END``, and retries the notice that the peer abstains on the alarm of the report. It stores ``AskedFor`` and
-    ``TookPool``, and moves the peer's phase from EXCHANGING to CLOSING and to REPORTING. It makes ``exchange`` select a
-    member, or restores that selection after a restart.
+    ``END``, and retries the notice that the peer abstains on the alarm of the report. It stores ``AskedFor``,
+    ``Claimed`` and ``TookPool``, and moves the peer's phase from EXCHANGING to CLOSING and to REPORTING. It makes
+    ``exchange`` select a member, or restores that selection after a restart.
     """
 
     CALLS = MemberCalls
@@ -97,11 +97,14 @@ class PoolRule(ABC):
             reply_seconds=lambda: peer.learner_seconds,
             request=self._make_poll,
             on_reply=self._on_pool_reply,
+            before_send=self._store_claim,
             kinds=self._count_request_kinds,
             on_return=self._on_return,
         )
 
         # The progress of the agreement
+        self._claim = 1 << self.roster.places[context.keys.peer_id]  # the stored one; its own label needs no storing
+        self._has_restarted = False
         self._accepted_pool: TookPool | None = None
         self._abstention_reason: Reason | None = None  # set when the peer is cleared
 
@@ -112,6 +115,14 @@ class PoolRule(ABC):
     def report(self) -> Report | None:
         """The peer's report, from the moment when it is sent."""
         return self._delivery.sent
+
+    @property
+    def may_be_late(self) -> bool:
+        """Whether the peer still takes part after it has missed the deadline for calls.
+
+        Without a grace period, the deadlines are meant to leave out slow peers, but not those that have restarted.
+        """
+        return self._schedule.has_grace_period or self._has_restarted
 
     # -- what the threat model decides -----------------------------------------------------------------------------
 
@@ -176,9 +187,13 @@ class PoolRule(ABC):
 
     def resume(self, past: Past, now: float) -> None:
         """Continues after a restart, in place of ``begin``."""
+        self._has_restarted = True
         if past.asked is not None:
             self.exchange.select(past.asked.mate_id)
         if past.took is None:
+            if past.claimed is not None:
+                self._claim = pool.decode_bitmap(past.claimed.claim, self._size)
+                self.calls.recall(pool.decode_bitmap(past.claimed.reach, self._size), past.claimed.sealed_label)
             self.begin(now)
             return
         self._adopt_pool(past.took)
@@ -200,6 +215,23 @@ class PoolRule(ABC):
             return 0
         is_calling = self._accepted_pool is None and self._counts_calls_as_open()
         return 2 if is_calling else 1
+
+    def _store_claim(self, poll: GetPool, now: float) -> None:
+        """Stores the answers on which a poll rests, if it claims more than the earlier ones.
+
+        The learner chooses the pool by these claims, and the members leave once they have reported. So a peer that
+        forgot an answer in a restart could not get it again, and would have to abstain. The time of this write
+        depends only on the polls, and its length only on the roster.
+        """
+        claim = pool.decode_bitmap(poll.reach, self._size)
+        if self._accepted_pool is not None or not claim & ~self._claim:
+            return
+        self._claim = claim
+        peer = self._peer
+        reach = pool.bitmap(self.calls.reach, self._size)
+        peer.persist(
+            Claimed(peer=peer.name, at=now, claim=poll.reach, reach=reach, sealed_label=self.calls.sealed_label)
+        )
 
     def _on_pool_reply(self, reply: PoolReply | Refusal, now: float) -> None:
         if isinstance(reply, Refusal):

@@ -1,5 +1,6 @@
 """What the proof assumes of an outbound-only peer, whose calls and answers the learner relays."""
 
+import pytest
 from support.rounds.hand_driven_exchange import channel_from, give_certificate, give_pool, open_label, pool_bitmap
 from support.rounds.hand_driven_round import MEMBERS, keys, restarted_peer
 from support.rounds.hand_driven_secrets import (
@@ -85,9 +86,21 @@ def test_the_polls_do_not_show_whether_the_selected_member_has_answered():
 
 def test_a_visit_counts_no_member_as_reached_whose_sealed_label_it_no_longer_has():
     driver = outbound_peer_that_selected(3)
-    relay(driver, answers=relayed_answers(driver))
-    assert next_poll(driver).reach == pool_bitmap(MEMBERS)
+    relay(driver, answers=relayed_answers(driver, (2, 4)))
     assert next_poll(next_visit(driver)).reach == pool_bitmap([1])
+
+
+@pytest.mark.parametrize("first_answers", [(2, 3), (2, 4)])
+def test_a_visit_has_the_sealed_label_if_its_stored_reach_has_the_selected_member(first_answers):
+    driver = outbound_peer_that_selected(3, label=0)
+    relay(driver, answers=relayed_answers(driver, first_answers))
+    assert next_poll(driver).reach == pool_bitmap((1, *first_answers))
+    driver = next_visit(driver)
+    relay(driver, answers=relayed_answers(driver, set(MEMBERS) - {1, *first_answers}))
+    give_pool(driver)
+    (stored,) = driver.persisted(TookPool)
+    assert stored.reach == pool_bitmap(MEMBERS)
+    assert open_label(stored.sealed_label, 1, driver.machine.rule.roster) == 1
 
 
 def test_one_write_stores_the_pool_the_reached_members_and_the_selected_label():

@@ -4,11 +4,15 @@ Otherwise it would have answered only some of them, and their reports would show
 """
 
 import pytest
-from support.rounds.hand_driven_exchange import channel_from, pool_bitmap
+from support.rounds import one_cluster
+from support.rounds.hand_driven_exchange import answer_calls, channel_from, pool_bitmap
 from support.rounds.hand_driven_round import DEADLINES, committed_peer, keys, peer_given_roster, restarted_peer, roster
+from support.rounds.one_cluster import IDS, LAST, SIZE, Cluster
 
 from p2p_labeldp.events import Flipped
 from p2p_labeldp.protocol.messages import Call, GetPool
+from p2p_labeldp.protocol.peer.rules.curious_calls import CuriousCalls
+from p2p_labeldp.protocol.stored_events import Claimed
 
 LAST_ROSTER = DEADLINES.exchange - 1.5  # calls are repeated each second, and none starts in the last half second
 LAST_QUARTER = DEADLINES.exchange - (DEADLINES.exchange - DEADLINES.join) / 4  # every member has called by then
@@ -50,8 +54,39 @@ def test_a_peer_that_was_suspended_until_the_end_of_the_exchange_is_not_ready(si
     assert len(driver.persisted(Flipped)) == 1
 
 
-@pytest.mark.parametrize(("since", "is_ready"), [(BEFORE_THE_CALLS + 0.5, False), (DEADLINES.exchange - 1.0, True)])
-def test_the_same_holds_after_a_restart(since, is_ready):
+def test_a_restarted_peer_that_is_suspended_only_after_the_calls_is_ready():
     driver = restarted_peer(committed_peer(adversary="curious"), BEFORE_THE_CALLS)
-    suspend(driver, since=since, until=DEADLINES.closing - 0.1)
-    assert says_that_it_is_ready(driver) == is_ready
+    suspend(driver, since=DEADLINES.exchange - 1.0, until=DEADLINES.closing - 0.1)
+    assert says_that_it_is_ready(driver)
+
+
+def test_a_peer_that_restarts_too_late_calls_all_members_and_claims_only_those_that_answer():
+    driver = restarted_peer(committed_peer(adversary="curious"), DEADLINES.exchange + 1.0)
+    answer_calls(driver, silent=[4])
+    assert driver.await_request(GetPool).message.reach == pool_bitmap((1, 2, 3, 5))
+
+
+def claims_of_a_peer_that_catches_up(selected):
+    """Peer 0 is suspended after its single call, and the last member goes away meanwhile."""
+    cluster = Cluster("curious", selections=[selected] * SIZE, patience=3600)
+    pause_at = one_cluster.DEADLINES.exchange - 3.01
+    cluster.play(until=pause_at)
+    assert any(call.sender == 0 for call in cluster.messages_in_view(Call))
+    cluster.network.stop(IDS[0], 5.0)
+    cluster.network.at(pause_at + 1.0, cluster.network.kill, IDS[LAST])
+    cluster.play(until=pause_at + 60.0)
+    return {event.claim for event in cluster.events_of(0, Claimed)}
+
+
+def test_the_claim_of_a_peer_that_catches_up_does_not_show_its_single_call():
+    assert claims_of_a_peer_that_catches_up(LAST) == claims_of_a_peer_that_catches_up(1) == {b"\x7f"}
+
+
+def test_a_peer_that_kept_the_answer_to_its_single_call_would_show_its_selection(monkeypatch):
+    def keep_the_answer(self, now):
+        self.stop()
+        self.calls_everyone = True
+        self.begin(now)
+
+    monkeypatch.setattr(CuriousCalls, "call_everyone", keep_the_answer)
+    assert claims_of_a_peer_that_catches_up(LAST) != claims_of_a_peer_that_catches_up(1)
