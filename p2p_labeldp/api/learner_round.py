@@ -7,8 +7,8 @@ what SIGTERM does to the command.
 import asyncio
 import logging
 import math
-from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, AsyncExitStack, asynccontextmanager, closing, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Protocol
@@ -34,18 +34,20 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import default_count, early_warnings, mixed_columns, release_check, training
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round
+from p2p_labeldp.experiment.real_round import deployed_learner, learner_start, public_round, result_directory
 from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.experiment.real_round.organiser import OrganiserControl
 from p2p_labeldp.experiment.real_round.public_round import PublicRound
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.experiment.request import JobRequest
-from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest
+from p2p_labeldp.network import kept_round, key_state, options
+from p2p_labeldp.network.collector_host import Farewell, LearnerSetup, signed_manifest, stored_round
+from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.randomness import Secret, secure
-from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.results.run_directory import RunDirectory, has_result_of
 from p2p_labeldp.runtime.address import Address, is_loopback
+from p2p_labeldp.user_io.presence import is_present
 from p2p_labeldp.user_io.remedies import for_python
 
 _log = logging.getLogger(__name__)
@@ -165,8 +167,10 @@ async def open_round(
         adversary: The learner against which epsilon holds: ``malicious``, the default, or ``curious``, which needs
             fewer messages. Peers with a limit may accept the latter only with ``trust_learner``.
         model: The model to train, as in ``simulate``. Default: ``logistic_regression``.
-        key: Key file, created if it is missing. With it, the same call resumes a round that was interrupted.
-        out: New directory for the result, as ``verify``, ``report`` and ``predict`` read it.
+        key: Key file, created if it is missing. With it, the same call resumes a round that was interrupted. A key
+            serves one question, so a further round needs a new key or the same ``exchange.question``.
+        out: New directory for the result, as ``verify``, ``report`` and ``predict`` read it. Without it, the key's
+            state file keeps the reports until the block ends without an exception, and the same call gives them again.
         settings: Values of the configuration by their keys: ``{"mechanism.kind": "masked_counts"}``.
         bind: Address to listen on, if it differs from the host in ``listen``.
         tls_certificate: Use TLS with this certificate file, together with the next two files.
@@ -177,7 +181,8 @@ async def open_round(
             That is the default with ``key``, which it needs. Otherwise the round ends with the reports so far.
 
     Raises:
-        ConfigurationError: An argument is wrong, or the key is in use. No round was opened.
+        ConfigurationError: An argument is wrong, or the key is in use or has served another question. No round was
+            opened.
 
     Example:
         >>> import asyncio
@@ -213,7 +218,8 @@ async def open_round(
     organiser = OrganiserControl()
     missing: asyncio.Queue[Farewell] = asyncio.Queue()
     address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
-    async with listening(on_event) as tell, AsyncExitStack() as files:
+    is_resumable = key is not None and resumable is not False
+    async with AsyncExitStack() as files, listening(on_event) as tell:  # ``on_event`` can fail at the very end
         with naming_arguments():
             host, port = place_of(listen)
             tls = options.tls_of(tls_certificate, tls_key, tls_authority)
@@ -223,14 +229,14 @@ async def open_round(
             with key_state.override_lost_state_remedy():
                 kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
             store = None if kept is None else files.enter_context(closing(kept))
-            directory = (
-                None if out is None else files.enter_context(learner_start.claim_directory(out, store, resolved))
-            )
+            key_file = "" if key is None else str(key)
+            directory = None if out is None else files.enter_context(_claim(Path(out), store, key_file, resolved))
             setup = LearnerSetup(
                 keys=keys,
                 host=host,
                 port=port,
                 store=store,
+                key_file=key_file,
                 bind=options.bind_of(bind),
                 tls=tls,
                 linger=_LOOPBACK_LINGER_SECONDS if is_loopback(host) else None,
@@ -252,7 +258,9 @@ async def open_round(
                 out=directory,
             )
             lead = await kind.begin(prepared, ready)
-        async with running(lead, stopped, resumable=key is not None and resumable is not False) as task:
+        async with running(lead, stopped, resumable=is_resumable) as task:
+            if store is not None and out is None:
+                files.enter_context(_erasing_when_delivered(store, task, is_resumable=is_resumable))
             either: list[asyncio.Future[Any]] = [address, task]
             await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
             if task.done():
@@ -264,6 +272,30 @@ async def open_round(
             finally:
                 answering.cancel()
                 await asyncio.wait([answering])
+
+
+def _claim(out: Path, store: Store | None, key: str, resolved: Resolved) -> AbstractContextManager[RunDirectory]:
+    """Claims ``out``. If the stored round is saved there, the learner was interrupted just before it could erase it."""
+    if store is not None and (stored := stored_round(store)) is not None and has_result_of(out, stored):
+        store.forget()
+    return result_directory.claim(out, store, key=key, origins=resolved.origins_json)
+
+
+@contextmanager
+def _erasing_when_delivered(store: Store, task: asyncio.Task[Any], *, is_resumable: bool) -> Iterator[None]:
+    """Erases a round whose result is in no file, unless an exception may have kept that result from the caller."""
+
+    def has_result() -> bool:
+        return task.done() and not task.cancelled() and task.exception() is None
+
+    try:
+        yield
+    except BaseException:
+        if has_result() and not is_resumable and not ((kept := kept_round.of(store)) and kept.is_spent):
+            store.forget()  # the round has ended, and there is nothing to lose
+        raise
+    if has_result():
+        store.forget()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -305,6 +337,11 @@ class ReadyLearner:
     stopped: asyncio.Event
     out: RunDirectory | None
 
+    def erase_if_saved(self) -> None:
+        """Erases the finished round from the state file if its result is in ``out``."""
+        if self.setup.store is not None and self.out is not None:
+            self.setup.store.forget()
+
 
 class OpeningKind(Protocol):
     """What ``open_round`` needs from a kind of round, in this order. Each kind has its own type of plan."""
@@ -339,7 +376,7 @@ async def _first_plan(source: ArraySource, key: str | Path | None) -> tuple[Publ
 
 def _stored_round(key: str | Path | None) -> SignedRound | None:
     with suppress(ConfigurationError):
-        if key is not None and Path(key).exists() and key_state.has_state(Path(key)):
+        if key is not None and is_present(key) and key_state.has_state(Path(key)):
             keys = Keys(Secret(secret_in(Path(key))).identity())
             with closing(key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())) as store:
                 return learner_start.stored_round_of(LearnerSetup(keys=keys, host="", port=0, store=store))
@@ -401,8 +438,7 @@ async def _lead_labels(prepared: PreparedRun, ready: ReadyLearner) -> Simulated:
     how_to_end = "leave the block of open_round"
     messages = OperatorMessages(say=lambda _line: None, on_warning=_log_warning, how_to_end=how_to_end)
     done = await deployed_learner.lead(prepared, setup, ready.stopped, messages, out=ready.out)
-    if setup.store is not None:
-        setup.store.forget()
+    ready.erase_if_saved()
     training.report_convergence(done.result.learner)
     return Simulated(
         result=done.result,

@@ -1,20 +1,22 @@
 """The key file and the result directory of ``learner``, which it chooses if its command names none.
 
-Peers spend their labels once, so a learner must be able to continue its round and to save it. Both choices therefore
-follow from the command alone, and the same command finds them again:
+Peers spend their labels once, so a learner must be able to continue its round and to save it:
 
 - The directory is ``results-`` and a digest of the options that describe the round, in the working directory.
-- The key is in the user's state directory, under a digest of the result's path, because a result is made to be shared.
-  Each round gets a new key, so that a peer which still waits for an earlier round never takes it for that one.
+- If that directory says where its unfinished round is kept (``results.unfinished``), the key is that round's.
+- Otherwise the key is in the user's state directory, because a result is made to be shared. It is filed under a digest
+  of the result's path, so a round also survives the loss of its directory. Each round gets a new key.
 
-Another spelling or another working directory can thus give a new key. Its round would take the port of the interrupted
-one, whose peers would then wait in vain. So the command is noted beside its key, and such a restart is refused.
+Another spelling or another working directory gives another directory, and so a new key. Its round would take the port
+of the interrupted one, whose peers would then wait in vain. So the command is noted beside its key, and such a restart
+is refused until the interrupted round has expired.
 """
 
 import hashlib
 import json
 import os
-from collections.abc import Callable
+import shlex
+import time
 from contextlib import closing, suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -25,18 +27,18 @@ from p2p_labeldp.cli.output.next_commands import command_line
 from p2p_labeldp.cli.usage.learner import LearnerOptions
 from p2p_labeldp.config.changes import parsed
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.events import Event
-from p2p_labeldp.network import key_state
-from p2p_labeldp.network.collector_host import stored_round
+from p2p_labeldp.network import kept_round, key_state
+from p2p_labeldp.network.kept_round import KeptRound
 from p2p_labeldp.network.options import keys_of
-from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.stored_events import Admitted, Recorded, Rostered
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.terminal.layout import TO_COPY
+from p2p_labeldp.results import unfinished
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.user_io import durable_files
+from p2p_labeldp.user_io.presence import files_in, is_present
 from p2p_labeldp.user_io.user_state import state_directory
 
+_LEARNERS = "learners"  # in the state directory, with a folder of numbered keys for each path of a result
 _COMMAND = "command.json"  # in the folder of a chosen key
 
 
@@ -47,6 +49,21 @@ class _OpeningCommand:
     port: int
     directory: str
     words: list[str]
+
+
+@dataclass(frozen=True, slots=True)
+class _KeyState:
+    """The unfinished ``round`` in a key's state file, and whether the key ``has_served`` one to its end.
+
+    Both are unknown if the file is locked or damaged, which the learner reports when it opens it.
+    """
+
+    round: KeptRound | None = None
+    has_served: bool = False
+    is_unknown: bool = False
+
+
+_UNUSED = _KeyState()
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,76 +121,94 @@ def _directory_for(options: LearnerOptions) -> str:
 
 
 def _key_for(out: Path, options: LearnerOptions) -> Path:
-    """Returns the latest of the numbered keys for this directory, or the next one if its round is over and gone."""
+    """Returns the key of the round that belongs to this directory, or a new one."""
     with refusing_path(out, "written", field="--out"):
         place = str(out.resolve())
+    if (noted := _noted_key(out, options)) is not None:
+        return noted
     try:
-        folder = state_directory() / "learners" / _digest(place)[:16]
+        folder = state_directory() / _LEARNERS / _digest(place)[:16]
         durable_files.create_directory(folder, mode=0o700)
-        number = _latest_number(folder)
-        if _is_done_with(folder / f"{number}.key", out):
-            number += 1
-        key = folder / f"{number}.key"
-        if not (_has_peers(key) or (out / "result.json").exists()):
+        key = _latest_key(folder)
+        state = _state_of(key)
+        if is_present(out / "result.json", field="--out"):  # its learner only tells returning peers so
+            return _created(key)
+        if state.has_served if state.round is None else _is_given_up(state.round):
+            key, state = folder / f"{int(key.stem) + 1}.key", _UNUSED
+        if not (state.round and state.round.has_peers):
             _refuse_awaited_port(folder.parent, options)
-        if not key.exists():
-            durable_files.create(key, secure().to_hex().encode() + b"\n")
+        return _created(key)
     except OSError as exc:
         problem = f"missing, and none can be kept in the state directory: {exc}"
         raise ConfigurationError(f"{problem}; give a key that `p2p-labeldp keygen` made", field="--key") from exc
+
+
+def _noted_key(out: Path, options: LearnerOptions) -> Path | None:
+    """Returns the chosen key whose round this directory waits for. Its claim refuses any other key."""
+    note = unfinished.note_in(out)
+    if note is None or (key := Path(note.key)).parent.parent.name != _LEARNERS:  # the user's own key must be given
+        return None
+    state = _state_of(key)
+    if state.round is None:
+        return key if state.is_unknown else None
+    command = _command_in(key.parent)
+    is_same_command = command is not None and command.words == list(options.command_words)  # the date may be wrong
+    return None if note.has_expired and _is_given_up(state.round) and not is_same_command else key
+
+
+def _latest_key(folder: Path) -> Path:
+    numbers = [int(key.stem) for key in files_in(folder, "*.key", field="--key") if key.stem.isdecimal()]
+    return folder / f"{max(numbers, default=1)}.key"
+
+
+def _created(key: Path) -> Path:
+    if not is_present(key, field="--key"):
+        durable_files.create(key, secure().to_hex().encode() + b"\n")
     return key
 
 
-def _latest_number(folder: Path) -> int:
-    return max((int(key.stem) for key in folder.glob("*.key") if key.stem.isdecimal()), default=1)
+def _is_given_up(kept: KeptRound) -> bool:
+    """Whether a round has expired with no label spent, so that a new one loses nothing."""
+    return time.time() >= kept.expires and not kept.is_spent
 
 
 def _refuse_awaited_port(learners: Path, options: LearnerOptions) -> None:
     """Raises ``ConfigurationError`` if peers wait at this command's port for a key in the folder ``learners``."""
     port = _port_of(options)
-    for noted in sorted(learners.glob(f"*/{_COMMAND}")) if port else ():
-        try:
-            command = _OpeningCommand(**json.loads(noted.read_bytes()))
-        except OSError, ValueError, TypeError:
+    for folder in files_in(learners, "*", field="--key") if port else ():
+        command = _command_in(folder)
+        if command is None or command.port != port:
             continue
-        if command.port == port and _has_peers(noted.with_name(f"{_latest_number(noted.parent)}.key")):
+        key = _latest_key(folder)
+        if (kept := _state_of(key).round) is not None and kept.has_peers and time.time() < kept.expires:
             options.serving.say_always(f"the interrupted round was opened in {command.directory} with this command:")
             options.serving.say_always(f"{TO_COPY}{command_line(command.words)}")
             raise ConfigurationError(
                 f"the peers of an interrupted round wait at the port {port}, and this command would not continue it."
-                " To continue or end that round, run the command above in its directory; otherwise choose another port",
+                f" To continue or end that round, run the command above in its directory, or anywhere with --key"
+                f" {shlex.quote(str(key))}; otherwise choose another port",
                 field="--listen",
             )
+
+
+def _command_in(folder: Path) -> _OpeningCommand | None:
+    with suppress(OSError, ValueError, TypeError):
+        return _OpeningCommand(**json.loads((folder / _COMMAND).read_bytes()))
+    return None
 
 
 def _port_of(options: LearnerOptions) -> int:
     return parse_place(options.listen, field="--listen")[1]
 
 
-def _has_peers(key: Path) -> bool:
-    """Whether a key has an unfinished round that somebody has joined."""
-
-    def shows_a_peer(event: Event) -> bool:
-        return isinstance(event, Rostered | Admitted) or (isinstance(event, Recorded) and bool(event.records))
-
-    return _holds_for_state(key, lambda store: any(map(shows_a_peer, store.facts())))
-
-
-def _is_done_with(key: Path, out: Path) -> bool:
-    """Whether a key was used, and has neither an unfinished round nor a result in ``out`` to tell peers about."""
-    return not (out / "result.json").exists() and _holds_for_state(key, lambda store: stored_round(store) is None)
-
-
-def _holds_for_state(key: Path, condition: Callable[[Store], bool]) -> bool:
-    """Whether a key has a state file that meets the condition."""
+def _state_of(key: Path) -> _KeyState:
     if not key_state.has_state(key):
-        return False
-    with (
-        suppress(ConfigurationError),  # of a locked or damaged file, which its learner reports when it opens it
-        closing(round_source.learner_store(str(key), state=None, used=None, new_state=False)) as store,
-    ):
-        return condition(store)
-    return False
+        return _UNUSED
+    try:
+        with closing(round_source.learner_store(str(key), state=None, used=None, new_state=False)) as store:
+            return _KeyState(kept_round.of(store), has_served=store.has_served())
+    except ConfigurationError:
+        return _KeyState(is_unknown=True)
 
 
 def _digest(value: object) -> str:

@@ -3,6 +3,7 @@
 Each module opens one kind of stored thing:
 
     state_files.py          upgrades the state file of a peer or learner
+    learner_keys.py         finds the questions that a learner's key has served
     shard_files.py          lets the peers of a deployment without flips accept their round
     signed_rounds.py        lets a learner finish a round of version 0.1.0 or 0.2.0, with its split and its defaults
     earlier_columns.py      the same for the columns of a round that did not store how it had read them

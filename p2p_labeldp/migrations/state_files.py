@@ -36,4 +36,9 @@ CREATE TABLE sums (
     """
 ALTER TABLE sums ADD COLUMN local_epsilon REAL;
 """,
+    # An older file does not say whether its learner has finished a round, so it counts as one that has.
+    """
+CREATE TABLE first_round (manifest BLOB);
+INSERT INTO first_round VALUES (NULL);
+""",
 )

@@ -22,6 +22,7 @@ next_round.py            takes a peer that has missed its round on to a repeat o
 exits.py                 the exit statuses of a party
 changed_settings.py      names the settings in which a learner's plan differs from its signed manifest
 stored_columns.py        keeps the columns of a learner's table with its round
+kept_round.py            what a learner's state file says about its round: who has joined, and when it expires
 doubtful_date.py         keeps the round of a restarted learner whose clock may be wrong
 store.py                 state files; key_state.py opens the one of a key
 locked_database.py       keeps a second process out of a state file

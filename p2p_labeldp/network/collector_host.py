@@ -11,6 +11,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
+from functools import partial
 
 import msgspec
 
@@ -80,12 +81,13 @@ class LearnerSetup:
         port: Port to listen on; 0 for any free port.
         bind: Address to listen on. By default this is ``host``.
         store: State file of the learner. Without it, a restarted learner cannot resume its round.
+        key_file: Path of the key to which ``store`` belongs, for those who look for the round.
         proposal: Manifest that was signed before. Default: the learner signs a new one and opens the round now.
         linger: Seconds to wait after the last report, so that peers can ask for lost receipts. Default: until the end
             of the round. Once a peer has had to do that, any value above 0 counts as at least 25.
         operator: Host and port at which to serve health checks and metrics. By default they are not served.
         watcher: Gets the ``Host`` that runs the learner, for monitoring.
-        announce: Called with the learner's address when it listens.
+        announce: Called with the learner's address when it listens. A ``store`` has its round by then.
         sink: Gets all public events.
         retold: Gets a replay of the public events before the last restart, if the learner resumes a round.
         clock: Simulated clock of a local run. Default: real time.
@@ -106,6 +108,7 @@ class LearnerSetup:
     bind: str | None = None
     tls: Tls | None = None
     store: Store | None = None
+    key_file: str = ""
     proposal: Proposal | None = None
     linger: float | None = None
     operator: tuple[str, int] | None = None
@@ -144,8 +147,8 @@ class Farewell:
 
     async def answer(self, stopped: asyncio.Event) -> None:
         """Listens until all missing peers have asked, until its time is over, or until ``stopped``."""
-        setup = replace(self.setup, store=None, sink=None, watcher=None, announce=None, round_status=None)
-        async with open_host(setup) as host:
+        setup = replace(self.setup, store=None, sink=None, watcher=None, round_status=None)
+        async with open_host(setup) as (host, _announce):
             host.start(self.machine, elapsed=self._seconds_since_opening)
             await first_of(host.finished(), asyncio.sleep(self.seconds), stopped.wait())
 
@@ -163,7 +166,9 @@ async def run_learner(
         OSError: The state file can't be written.
     """
     log = [] if setup.store is None else setup.store.facts()
-    async with open_host(setup) as host:
+    async with open_host(setup) as (host, announce):
+        if setup.store is None:  # the launcher of a local run sends the parameters only when it has the address
+            announce()
         parameters = await terms()
         if setup.clock is not None and not parameters.is_local:
             raise ConfigurationError("only a local run can use the simulated clock", field="network.clock")
@@ -171,6 +176,9 @@ async def run_learner(
             raise ConfigurationError("only a local run can use a simulated network", field="conditions")
         collector, elapsed = _restore_collector(parameters, setup, log)
         manifest = collector.opened.manifest
+        if setup.store is not None:
+            announce()
+            elapsed = max(elapsed, time.time() - manifest.opened)  # the instructions for owners can take a while
 
         stored_at = max((event.at for event in log), default=0.0)
         if setup.store is not None and log and doubtful_date.needs_clock_confirmation(manifest, stored_at):
@@ -200,8 +208,13 @@ async def run_learner(
 
 
 @asynccontextmanager
-async def open_host(setup: LearnerSetup, *, store: Sink | None = None) -> AsyncIterator[Host]:
-    """Yields a listening host for a learner of labels or updates. ``store`` replaces that of the setup."""
+async def open_host(
+    setup: LearnerSetup, *, store: Sink | None = None
+) -> AsyncIterator[tuple[Host, Callable[[], None]]]:
+    """Yields a listening host for a learner of labels or updates, and a function that announces its address.
+
+    ``store`` replaces that of the setup.
+    """
     keys = setup.keys
     tls = setup.tls
     async with (
@@ -232,14 +245,17 @@ async def open_host(setup: LearnerSetup, *, store: Sink | None = None) -> AsyncI
             for watcher in monitor, setup.watcher:
                 if watcher is not None:
                     watcher.watch(host)
-            if setup.announce is not None:
-                setup.announce(Address(keys.peer_id, setup.host, port))
-                if warning := host.server.loopback_warning():
-                    warn_caller([warning], UserWarning)
-            yield host
+            yield host, partial(_announce, setup, host, port)
         finally:
             await host.close()
         sink(_traffic_of(host))
+
+
+def _announce(setup: LearnerSetup, host: Host, port: int) -> None:
+    if setup.announce is not None:
+        setup.announce(Address(setup.keys.peer_id, setup.host, port))
+        if warning := host.server.loopback_warning():
+            warn_caller([warning], UserWarning)
 
 
 def _traffic_of(host: Host) -> Traffic:

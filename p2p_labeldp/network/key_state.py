@@ -94,6 +94,8 @@ def open_beside(
                     f"{str(path)!r} is not the state file that this key was used with; " + _LOST_STATE_REMEDY,
                     field="--state",
                 )
+            if known is not None:
+                store.replace_lost_file()
             _write_mark(mark, peer_id, store.state_id)
     except BaseException:
         store.close()

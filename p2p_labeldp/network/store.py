@@ -1,7 +1,8 @@
 """State file of a peer or learner, an SQLite database.
 
 It holds a log of the current round, from which ``Peer`` and ``Collector`` continue after a restart. A peer's file
-also holds its ledger, which records every release of a label and is never erased.
+also holds its ledger, which records every release of a label and is never erased. A learner's file keeps the signed
+manifest of its first round for good, because a key serves only that round's question.
 
 Each event is on disk before the call that stores it returns (WAL, ``synchronous=FULL``), and so before any message that
 depends on it is sent. The transaction that records a release also checks it against all earlier ones. A running party
@@ -19,6 +20,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import get_args
 
 import msgspec
 
@@ -58,6 +60,8 @@ from p2p_labeldp.user_io import durable_files
 from p2p_labeldp.user_io.presence import is_present
 
 APPLICATION_ID = 0x70326C64  # "p2ld"
+WithManifest = OpenedWith | Closed | RunOpened | RunClosed
+"""The events by which a learner's log has its round or run."""
 
 _SCHEMA = """
 CREATE TABLE owner (peer_id TEXT NOT NULL, state_id TEXT NOT NULL);
@@ -78,8 +82,9 @@ CREATE TABLE contributions (
     epsilon REAL NOT NULL, box BLOB NOT NULL, peer TEXT NOT NULL, at REAL NOT NULL,
     PRIMARY KEY (run_id, round)
 ) WITHOUT ROWID;
+CREATE TABLE first_round (manifest BLOB);
 """
-SCHEMA_VERSION = 6
+SCHEMA_VERSION = 7
 """Version of the tables. An older file is upgraded in one transaction when it is opened, and a newer file is refused.
 A change of the tables needs a new version, and a script in ``migrations.state_files``."""
 
@@ -322,12 +327,36 @@ class Store:
     def forget(self, *, keeping: bytes | None = None) -> None:
         """Erases the log. Call it when the results of the round are saved elsewhere. The ledger stays.
 
-        So does the ``Described`` event of the run with the id ``keeping``.
+        So do the ``Described`` event of the run with the id ``keeping``, and the manifest of a learner's first round.
         """
         with self._translate_write_errors():
             with self._transaction():
+                self._keep_first_manifest()
                 self._erase("", keeping=keeping)
             self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+
+    def _keep_first_manifest(self) -> None:
+        events = (_read_last_event(self._db, kind) for kind in get_args(WithManifest))
+        manifests = [event.manifest for event in events if event is not None]
+        if manifests and self.first_manifest() is None:
+            self._db.execute("DELETE FROM first_round")
+            self._db.execute("INSERT INTO first_round VALUES (?)", manifests[:1])
+
+    def has_served(self) -> bool:
+        """Whether the key may have finished a round as a learner."""
+        return self._db.execute("SELECT 1 FROM first_round").fetchone() is not None
+
+    def first_manifest(self) -> bytes | None:
+        """The signed manifest of the first round that the learner has finished; None if it is not known."""
+        row = self._db.execute("SELECT manifest FROM first_round").fetchone()
+        return None if row is None else row[0]
+
+    def replace_lost_file(self) -> None:
+        """Records that this file takes the place of a lost one, in which a learner may have finished rounds."""
+        if not self.has_served():
+            with self._translate_write_errors():
+                self._db.execute("INSERT INTO first_round VALUES (NULL)")
+                self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
 
     def copy_receipt_to(self, file: Path) -> None:
         """Writes a file for ``read_receipt`` that has no flipped label, because people hand over receipts as proof."""

@@ -21,7 +21,7 @@ from p2p_labeldp import config, open_round
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.experiment import suggested_clusters
-from p2p_labeldp.experiment.real_round import deployed_learner, public_round
+from p2p_labeldp.experiment.real_round import public_round, result_directory
 from p2p_labeldp.network.collector_host import stored_round
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.runtime.sockets.host import Host
@@ -104,7 +104,7 @@ def test_signal_keeps_the_round_and_no_report_fails_also_after_a_restart(monkeyp
         terminate_when_open(patch)
         assert learner(*TABLE, *SHORT, *KEPT) == 143
     began = round_in_state()
-    assert not Path("out").exists()
+    assert os.listdir("out") == ["unfinished.json"]
     assert learner(*TABLE, *SHORT, *KEPT) == 3
     assert json.loads(Path("out/guarantee.json").read_text())["statement"]["round"] == began
     assert learner(*TABLE, *SHORT, *KEPT) == 3
@@ -219,7 +219,7 @@ async def test_call_without_a_key_keeps_its_result_on_a_full_disk(monkeypatch, t
 
     monkeypatch.setattr("p2p_labeldp.network.collector_host._wait_for_end_of_round", at_once)
     monkeypatch.setattr(run_directory.RunDirectory, "write", full)
-    monkeypatch.setattr(deployed_learner, "_RETRY_SECONDS", 0.01)
+    monkeypatch.setattr(result_directory, "_RETRY_SECONDS", 0.01)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     with nullcontext() if room_later else pytest.raises(OSError, match="is saved in") as failure:
         async with open_round([[age] for age in range(40)], classes=[0, 1], listen="127.0.0.1:0", out="out") as opened:

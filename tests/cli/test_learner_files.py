@@ -5,7 +5,8 @@ import re
 import shutil
 import signal
 import sys
-from contextlib import ExitStack
+import time
+from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 from subprocess import DEVNULL, PIPE, Popen
@@ -17,6 +18,9 @@ from support.features import has_mode
 from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli import learner_files, main
+from p2p_labeldp.cli.options.round_source import learner_store
+from p2p_labeldp.network import kept_round
+from p2p_labeldp.protocol.stored_events import Recorded, Rostered
 from p2p_labeldp.runtime.sockets.host import Host
 
 pytestmark = pytest.mark.usefixtures("own_state")
@@ -24,6 +28,9 @@ pytestmark = pytest.mark.usefixtures("own_state")
 TABLE = ["features.csv", "--classes", "no,yes", "--epsilon", "1"]
 WITH_MAIL = ["--peers=3", "--set=exchange.mail=120", "--set=clusters.minimum_size=3"]
 UPDATES = ["--set=updates.rounds=1", "--set=data.peers=3"]
+EACH_KIND = pytest.mark.parametrize("kind", [[], UPDATES], ids=["labels", "updates"])
+NOTE = Path("out/unfinished.json")
+YEAR = 365 * 86_400
 
 
 @pytest.fixture
@@ -114,6 +121,138 @@ def test_no_new_round_takes_the_port_at_which_peers_wait(learner, tmp_path, monk
     assert learner(*kind, "--out=beside")[0] == NO_REPORT  # on another port
     assert learner(*arguments)[1] == address.partition("@")[0]
     assert learner(*arguments, "--out=out")[0] == NO_REPORT
+
+
+def noted_key():
+    return json.loads(NOTE.read_text())["key"]
+
+
+def store_with(key, event):
+    """Stores an event in an interrupted round, and returns that round."""
+    with closing(learner_store(key, state=None, used=None, new_state=False)) as store:
+        store(event)
+        return kept_round.of(store)
+
+
+def a_peer_joins(key):
+    return store_with(key, Recorded(peer="learner", records=(b"a record",)))
+
+
+def set_date(monkeypatch, now):
+    began, clock = time.time(), time.time
+    monkeypatch.setattr(time, "time", lambda: now + clock() - began)
+
+
+@pytest.mark.medium
+@EACH_KIND
+def test_the_directory_leads_to_its_round_from_another_state_directory_and_path(learner, monkeypatch, tmp_path, kind):
+    _, first, _ = learner(*kind, "--out=out", stop=signal.SIGTERM)
+    key = Path(noted_key())
+    assert key.read_text().strip() not in NOTE.read_text()
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "other state"))
+    shutil.move("out", "moved")
+    _, second, said = learner(*kind, "--out=moved")
+    assert (second, "it resumes" in said) == (first, True)
+    assert not any(key.parent.name.encode() in file.read_bytes() for file in Path("moved").iterdir())
+
+
+@pytest.mark.medium
+@EACH_KIND
+def test_a_round_goes_on_without_its_directory(learner, kind):
+    _, first, _ = learner(*kind, "--out=out", stop=signal.SIGTERM)
+    shutil.rmtree("out")
+    _, second, said = learner(*kind, "--out=out")
+    assert (second, "it resumes" in said) == (first, True)
+
+
+@pytest.mark.medium
+@EACH_KIND
+def test_no_other_run_takes_the_directory_of_an_interrupted_round(learner, own_state, tmp_path, capsys, kind):
+    learner(*kind, "--out=out", stop=signal.SIGTERM)
+    key = noted_key()
+    main(["keygen", "other.key"])
+    shutil.move(own_state, tmp_path / "unmounted")
+    for more in [], ["--key=other.key"]:
+        status, learner_id, said = learner(*kind, "--out=out", *more)
+        assert (status, learner_id, repr(key) in said) == (2, "", True)
+    assert main(["run", "iris", "--engine=population", "--out=out"]) == 2
+    assert "waits for the result of a round" in capsys.readouterr().err
+    NOTE.unlink()  # as the error says
+    assert learner(*kind, "--out=out")[0] == NO_REPORT
+
+
+@pytest.mark.medium
+def test_a_forgotten_key_is_named(learner):
+    main(["keygen", "own.key"])
+    _, first, _ = learner("--out=out", "--key=own.key", stop=signal.SIGTERM)
+    status, _, said = learner("--out=out")
+    assert (status, repr(str(Path("own.key").absolute())) in said) == (2, True)
+    assert learner("--out=out", "--key=own.key")[1] == first
+
+
+@pytest.mark.medium
+def test_a_damaged_note_opens_no_new_round(learner):
+    learner("--out=out", stop=signal.SIGTERM)
+    NOTE.write_text("[]")
+    status, learner_id, said = learner("--out=out")
+    assert (status, learner_id, "unfinished.json" in said) == (2, "", True)
+
+
+@pytest.mark.medium
+@EACH_KIND
+def test_the_round_and_its_note_are_stored_before_the_address_is_printed(learner, monkeypatch, kind):
+    def crash(options, files, _what):
+        raise OSError("crashed")
+
+    with monkeypatch.context() as patch:
+        for module in "learner", "optional.update_learner":
+            patch.setattr(f"p2p_labeldp.cli.{module}.say_how_it_is_kept", crash)
+        status, first, _ = learner(*kind, "--out=out")
+    assert (status, len(first), NOTE.exists()) == (1, 64, True)
+    _, second, said = learner(*kind, "--out=out")
+    assert (second, "it resumes" in said) == (first, True)
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("kind", [WITH_MAIL, UPDATES], ids=["labels", "updates"])
+def test_a_round_holds_its_port_only_until_it_expires(learner, monkeypatch, kind):
+    learner(*kind, "--out=out", stop=signal.SIGTERM)
+    key = noted_key()
+    expires = a_peer_joins(key).expires
+    shutil.rmtree("out")
+    set_date(monkeypatch, expires - 600)
+    status, _, said = learner("--out=next")
+    assert (status, key in said) == (2, True)
+    set_date(monkeypatch, expires + 600)
+    assert learner("--out=next")[0] == NO_REPORT
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_an_expired_round_without_spent_labels_gives_its_directory_to_another(learner, monkeypatch, is_deleted):
+    _, first, _ = learner("--out=out", stop=signal.SIGTERM)
+    if is_deleted:
+        shutil.rmtree("out")
+    set_date(monkeypatch, time.time() + YEAR)
+    status, second, _ = learner("--out=out", "--epsilon=0.5")
+    assert (status, second != first, NOTE.exists()) == (NO_REPORT, True, False)
+
+
+@pytest.mark.medium
+def test_the_same_command_continues_an_expired_round_because_the_date_may_be_wrong(learner, monkeypatch):
+    _, first, _ = learner("--out=out", stop=signal.SIGTERM)
+    set_date(monkeypatch, time.time() + YEAR)
+    assert learner("--out=out")[1] == first
+
+
+@pytest.mark.medium
+def test_an_expired_round_with_spent_labels_keeps_its_key(learner, monkeypatch):
+    learner("--out=out", stop=signal.SIGTERM)
+    store_with(noted_key(), Rostered(peer="learner", rosters=()))
+    shutil.rmtree("out")
+    set_date(monkeypatch, time.time() + YEAR)
+    status, _, said = learner("--out=out", "--epsilon=0.5")
+    assert (status, "go back to the signed value" in said) == (2, True)
 
 
 @pytest.mark.medium

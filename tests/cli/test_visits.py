@@ -18,6 +18,7 @@ import pytest
 from support.commands.forked import Command
 from support.features import needs
 from support.network.free_ports import free_ports
+from support.network.learner_keys import forget_question
 
 from p2p_labeldp import open_round
 from p2p_labeldp.cli import main
@@ -46,6 +47,7 @@ def learner(key=None, question=None):
         settings = {"clusters.minimum_size": 3, "exchange.mail": 3600}
         settings |= {"exchange.question": question} if question else {}
         given = {"classes": ["no", "yes"], "epsilon": 1.0, "listen": "127.0.0.1:0", "peers": 3, "settings": settings}
+        forget_question(key)
         async with open_round(ROWS, clusters=1, key=key, **given) as opened:
             addresses.put(opened.address)
             await asyncio.to_thread(done.wait)

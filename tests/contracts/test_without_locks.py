@@ -10,10 +10,8 @@ from support.features import needs
 
 from p2p_labeldp import simulate
 from p2p_labeldp.cli import main
-from p2p_labeldp.config.origins import DEFAULTS
-from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.errors import ConfigurationError, InUse
-from p2p_labeldp.experiment.real_round.learner_start import claim_directory
+from p2p_labeldp.experiment.real_round import result_directory
 from p2p_labeldp.measuring.computing import saved_rows
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.nodes.node_state import open_state_file
@@ -71,7 +69,7 @@ def test_the_processes_of_a_simulation_need_no_lock(monkeypatch, tmp_path):
 @pytest.mark.parametrize(
     "opened",
     [
-        lambda path: claim_directory(path, None, Resolved.guessed(DEFAULTS)),
+        lambda path: result_directory.claim(path, None),
         lambda path: open_state_file(path, bytes(32), None),
         lambda path: site_state.opened(path, None, []),
         lambda path: Store(path, peer_id="00"),
@@ -87,7 +85,7 @@ def test_a_real_party_is_refused_with_the_cause(monkeypatch, tmp_path, opened):
 def test_a_refused_learner_leaves_no_directory(monkeypatch, tmp_path):
     refuse_locks(monkeypatch)
     with pytest.raises(ConfigurationError):
-        claim_directory(tmp_path / "new" / "out", None, Resolved.guessed(DEFAULTS)).__enter__()
+        result_directory.claim(tmp_path / "new" / "out", None).__enter__()
     assert list(tmp_path.iterdir()) == []
 
 

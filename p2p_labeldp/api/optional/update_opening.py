@@ -31,7 +31,6 @@ class UpdateOpening(OpeningKind):
 async def _lead(run: PublicRun, ready: ReadyLearner) -> FederatedModel:
     setup = ready.setup
     ended = await deployed_learner.lead(run, setup, ready.stopped, say=lambda _line: None, out=ready.out)
-    if setup.store is not None:
-        setup.store.forget()
+    ready.erase_if_saved()
     classes, notes = ready.source.classes, [run.public.declaration]
     return FederatedModel.of(ended.done, classes=classes, notes=notes, keys=setup.keys, manifest=ended.manifest)

@@ -22,7 +22,7 @@ def say_already_over(what: str, out: str, say: Callable[[str], None]) -> None:
     over = f"warning: the {what} is over, and its result is in {out}"
     commands = operator_commands.of_this_container()
     if commands is None:
-        say(f"{over}; a new {what} needs another --out")
+        say(f"{over}; a new {what} needs another --out, and a new key unless it repeats a named question")
         return
     say(f"{over}; nothing is released again")
     _say_commands(_FETCH, commands.fetch, say)

@@ -2,6 +2,8 @@
 
 - ``public_round``: all that it needs to open a round, without any label
 - ``learner_start``: prepares the round, or resumes it with its signed times
+- ``one_question``: refuses a key that has served another question
+- ``result_directory``: claims the directory of the result, notes there where the round is kept, and saves into it
 - ``promised_flips``: the fewest flips that the learner will sign, so that owners can limit their local epsilon
 - ``deployed_learner``: runs the round; ``kept_events`` limits what it keeps in memory
 - ``ignored_settings``: names the settings that come too late for a resumed round

@@ -2,13 +2,11 @@
 
 import asyncio
 import logging
-import tempfile
 import time
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from functools import partial
-from pathlib import Path
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.keys import Keys
@@ -20,7 +18,9 @@ from p2p_labeldp.experiment.real_round import (
     deployed_result,
     first_figures,
     needed_members,
+    one_question,
     public_round,
+    result_directory,
     tolerated_colluders,
 )
 from p2p_labeldp.experiment.real_round.ignored_settings import about_ignored_settings
@@ -41,8 +41,6 @@ from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 from p2p_labeldp.user_io.wording import duration, stamped
 
 _log = logging.getLogger(__name__)
-
-_RETRY_SECONDS = 1.0  # retry interval if the result cannot be saved
 
 
 async def lead(
@@ -75,7 +73,7 @@ async def lead(
     began = time.monotonic() - prepared.seconds
     progress = progress or NoProgress()
     say, warn = messages.say, messages.warn
-    opening = _check_opening(prepared, setup)
+    opening = _check_opening(prepared, setup, out)
     prepared = opening.prepared
     parameters = prepared.deployed_parameters
     kept = KeptEvents()
@@ -92,7 +90,12 @@ async def lead(
     real_pace = replace(prepared.pace, clock="real")
     progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=real_pace)
     columns = public_round.reading_of(prepared).columns
-    announcing = replace(setup, columns=columns, announce=partial(opening.announce, say=say, warn=warn))
+
+    def announce(address: Address) -> None:
+        result_directory.note(out, setup.store, key=setup.key_file)
+        opening.announce(address, say=say, warn=warn)
+
+    announcing = replace(setup, columns=columns, announce=announce)
     listener = _Listener(parameters, announcing, say, progress, status, kept)
     try:
         async with listener.collect_reports(stopped) as (collected, events):
@@ -103,10 +106,7 @@ async def lead(
             done = await asyncio.to_thread(train, collected, events)
             done = first_figures.with_first_figures(done, prepared, setup.store)
             _warn_of_unlikely_rows(prepared, collected, done, say)
-            if out is not None and setup.store is not None:
-                await asyncio.to_thread(save_run, done, out)
-            elif out is not None:
-                await _save_with_retries(done, out, stopped)
+            await result_directory.save(partial(save_run, done), out, setup, stopped)
             on_result(done)
     finally:
         await so_far.wait_until_saved()
@@ -150,7 +150,7 @@ class _Opening:
             self.setup.announce(address)
 
 
-def _check_opening(prepared: PreparedRun, setup: LearnerSetup) -> _Opening:
+def _check_opening(prepared: PreparedRun, setup: LearnerSetup, out: RunDirectory | None) -> _Opening:
     """Refuses a round that cannot be deployed, or that differs from the signed one, before the learner listens."""
     signed = collector_host.signed_manifest(setup)
     prepared = tolerated_colluders.adopt_signed_threshold(prepared, signed)
@@ -163,6 +163,8 @@ def _check_opening(prepared: PreparedRun, setup: LearnerSetup) -> _Opening:
         config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
         if setup.proposal is not None:
             opened_at = collector_host.check_proposal(setup.proposal, terms=parameters, keys=setup.keys).opened
+        question = parameters.question if signed is None else signed.question
+        one_question.check(setup.store, learner=setup.keys.peer_id, question=question, out=out)
     if setup.proposal is None and signed is not None:
         collector_host.check_same_parameters(parameters, signed)
     stored = [] if setup.store is None else setup.store.facts()
@@ -264,35 +266,3 @@ def open_round_warning(prepared: PreparedRun, keys: Keys) -> str:
         f"anyone can join this round, so its peers can rely only on the local epsilon{strangers}; enrolments prevent"
         " that if another party signs them (policy.enrolment_key)"
     )
-
-
-async def _save_with_retries(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:
-    """Saves a result whose reports are in no state file. It keeps retrying, since peers already have their receipts.
-
-    Raises:
-        OSError: The learner was stopped, and the result is in the temporary directory. The message names the place.
-    """
-    warned = False
-    while True:
-        try:
-            return await asyncio.to_thread(save_run, done, out)
-        except OSError as exc:
-            problem = f"{str(out.path)!r} can't be written: {exc.strerror or exc}"
-        if stopped.is_set() and (place := await asyncio.to_thread(_save_to_temporary_directory, done)) is not None:
-            raise OSError(f"{problem}; the result is saved in {place!r} instead")
-        if not warned:
-            warned = True
-            _log.warning(
-                "%s. The reports are only in memory, and the learner tries again until there is room. If it is"
-                " cancelled, it saves them in the temporary directory",
-                problem,
-            )
-        await asyncio.sleep(_RETRY_SECONDS)
-
-
-def _save_to_temporary_directory(done: Run) -> str | None:
-    """Saves a result in a new temporary directory, and returns its path; None if that fails too."""
-    with suppress(OSError), tempfile.TemporaryDirectory(prefix="p2p-labeldp-") as scratch:
-        save_run(done, RunDirectory(Path(scratch)))
-        return str(Path(scratch).rename(f"{scratch}-result"))
-    return None

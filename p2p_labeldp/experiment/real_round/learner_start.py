@@ -7,9 +7,8 @@ spent their labels on it, so the plan must follow the manifest: first ``with_sig
 """
 
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from dataclasses import replace
-from pathlib import Path
 from typing import Any, Protocol
 
 import msgspec
@@ -27,10 +26,8 @@ from p2p_labeldp.experiment.real_round import signed_columns
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network import changed_settings, stored_columns
-from p2p_labeldp.network.collector_host import LearnerSetup, pending_manifest_envelope, stored_round
-from p2p_labeldp.network.store import Store
+from p2p_labeldp.network.collector_host import LearnerSetup, pending_manifest_envelope
 from p2p_labeldp.protocol.manifest import Manifest
-from p2p_labeldp.results.run_directory import RunDirectory, claimed
 from p2p_labeldp.user_io.wording import counted
 
 _Say = Callable[[str], None]
@@ -52,12 +49,6 @@ class RoundSource(Protocol):
     @property
     def resolved(self) -> Resolved:
         """Its settings."""
-
-
-def claim_directory(out: str | Path, store: Store | None, resolved: Resolved) -> AbstractContextManager[RunDirectory]:
-    """Claims the directory of the result. It may hold earlier files of the round in ``store``."""
-    resumed = None if store is None else stored_round(store)
-    return claimed(out, resumed_round=resumed, needs_lock=True, origins=resolved.origins_json)
 
 
 def stored_round_of(setup: LearnerSetup) -> SignedRound | None:

@@ -6,6 +6,7 @@ import math
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 import msgspec
@@ -15,7 +16,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
-from p2p_labeldp.experiment.real_round import shard_hint
+from p2p_labeldp.experiment.real_round import one_question, result_directory, shard_hint
 from p2p_labeldp.network.collector_host import LearnerSetup, open_host
 from p2p_labeldp.network.round_metrics import RoundStatus, unix_time
 from p2p_labeldp.optional.updates import learner, saved_run, shared_result, signed_run
@@ -69,6 +70,7 @@ async def lead(
     """
     log = [] if setup.store is None else setup.store.facts()
     parameters = await asyncio.to_thread(run.parameters)
+    one_question.check(setup.store, learner=setup.keys.peer_id, question=parameters.question, out=out)
     if (signed := _signed_manifest(setup, log)) is not None:
         parameters = signed_run.adopt(parameters, signed, run.config)
         signed_run.check(parameters, signed, run.public)  # before it says that it resumes
@@ -79,6 +81,7 @@ async def lead(
     )
 
     def announce(address: Address) -> None:
+        result_directory.note(out, setup.store, key=setup.key_file)
         what = (
             f"it resumes its run after round {status.finished}"
             if log
@@ -104,7 +107,12 @@ async def lead(
             setup.sink(event)
 
     listening = replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)
-    async with open_host(replace(listening, round_status=status.latest)) as host:
+    async with open_host(replace(listening, round_status=status.latest)) as (host, announce_address):
+
+        def on_start(aggregator: Aggregator) -> None:
+            announce_address()
+            status.watch(aggregator)
+
         following = asyncio.create_task(status.follow(host))
         try:
             aggregator = await learner.served(
@@ -115,7 +123,7 @@ async def lead(
                 stopped=stopped,
                 join_seconds=run.join_seconds,
                 patience=run.patience,
-                on_start=status.watch,
+                on_start=on_start,
             )
         finally:
             following.cancel()
@@ -131,12 +139,12 @@ async def lead(
 
     def conclude() -> Finished:
         model = trained(aggregator)
-        done = shared_result.finished(run.config, run.public, parameters, model, engine=Engine.DEPLOYMENT, seed=None)
-        if out is not None:
-            saved_run.save(done, out, keys=setup.keys, manifest=aggregator.envelope)
-        return done
+        return shared_result.finished(run.config, run.public, parameters, model, engine=Engine.DEPLOYMENT, seed=None)
 
-    return Led(await asyncio.to_thread(conclude), aggregator.envelope, peers)
+    done = await asyncio.to_thread(conclude)
+    write = partial(saved_run.save, done, keys=setup.keys, manifest=aggregator.envelope)
+    await result_directory.save(write, out, setup, stopped)
+    return Led(done, aggregator.envelope, peers)
 
 
 def local_epsilons(parameters: FederationTerms) -> tuple[float, float]:

@@ -46,7 +46,7 @@ async def served(
         stopped: Ends the run early. The model is then that of the last finished round.
         join_seconds: As for ``Aggregator``.
         patience: As for ``Aggregator``.
-        on_start: Gets the state machine, to show its progress.
+        on_start: Gets the state machine when the run is stored, and before it answers any peer.
 
     Raises:
         ConfigurationError: The saved run has other parameters, or its state is damaged.
@@ -60,6 +60,7 @@ async def served(
         stored_columns.save(store, aggregator.envelope, setup.columns)
     if on_start is not None:
         on_start(aggregator)
+        elapsed = max(elapsed, time.time() - aggregator.opened.manifest.opened)  # it can take a while
     host.start(aggregator, elapsed=elapsed)
     await first_of(host.finished(), stopped.wait())
     if host.broken is not None:  # it broke while it was being stopped

@@ -11,6 +11,7 @@ from pathlib import Path
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.network.store import Store
+from support.network.learner_keys import forget_question
 
 ROWS = [[0.0], [1.0], [2.0]]
 CLASSES = [1, 2, 3]
@@ -24,6 +25,8 @@ IN_A_SUM = {"listen": FREE_PORT, "mechanism": "masked_counts"}  # the arguments 
 class Organiser(AsyncExitStack):
     """Has one round open at a time, and closes the last one at the end of its ``async with`` block.
 
+    Like the learner of another implementation, it lets one key ask several questions, so the peer is on its own.
+
     Attributes:
         address: That of the learner of the last round.
         number: The number of that round, from 1.
@@ -34,6 +37,7 @@ class Organiser(AsyncExitStack):
 
     async def open(self, *, key="learner.key", settings=RELAYED, classes=CLASSES, question=None, listen=FREE_PORT):
         await self.aclose()
+        forget_question(key)
         self.number += 1
         settings = {"clusters.minimum_size": 3, **settings} | ({"exchange.question": question} if question else {})
         sizes = {"peers": len(ROWS), "clusters": 1}

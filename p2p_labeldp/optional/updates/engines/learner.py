@@ -59,7 +59,9 @@ async def _as_ordered(
             store(event)
 
     with ExitStack() as files:
-        async with open_host(replace(setup, announce=addresses.append), store=None if setup.clock else keep) as host:
+        listening = replace(setup, announce=addresses.append)
+        async with open_host(listening, store=None if setup.clock else keep) as (host, announce):
+            announce()
             given = await order(addresses[0])
             if setup.clock is not None and (given.state is not None or not given.terms.study):
                 raise ConfigurationError("only a local run can use the simulated clock", field="network.clock")
