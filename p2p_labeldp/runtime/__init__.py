@@ -9,6 +9,7 @@ outbox.py                  what a part of a state machine may do
 codec.py, address.py       the base of all messages, and their recipients
 outgoing.py                a request on its way through the send queue
 retries.py, waiting.py     retransmission, and backoff while a round is stalled
+garbage_collection.py      collects less often while a process runs many peers
 
 sockets/                   the real host
 virtual/                   the host for deterministic simulation

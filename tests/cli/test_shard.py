@@ -14,7 +14,6 @@ from support.commands.forked import Command
 from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.cli.options.garbage_collection import YOUNG_OBJECTS
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment import guard_locks
 from p2p_labeldp.events import Ended, Outcome, Reason
@@ -24,6 +23,7 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.garbage_collection import YOUNG_OBJECTS
 
 KEY = "5e" * 32
 MISPLACED = {"port": 0, "enrolment": admission.enrol(b"\xab" * 32, Keys(b"o" * 32)).hex()}

@@ -1,11 +1,9 @@
 """Runs a user's nodes in a deterministic simulation, injects crashes and restarts, and calls a watcher."""
 
 import copy
-import gc
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Any
@@ -16,6 +14,7 @@ from p2p_labeldp.optional.nodes.node import DurableNodeState, Node, NodeGroup, N
 from p2p_labeldp.randomness import Stream, node_generator
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
+from p2p_labeldp.runtime.garbage_collection import rare_collections
 from p2p_labeldp.runtime.virtual.faults import Down, Duplication, NodeFault, Stop
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
@@ -48,24 +47,8 @@ class NodeRun:
 
 def play(run: NodeRun) -> dict[int, Any]:
     """Returns the results of the nodes that are not down at the end. Raises the first error of the user's code."""
-    with _rare_collections(_YOUNG_OBJECTS_A_NODE * len(run.values)):
+    with rare_collections(_YOUNG_OBJECTS_A_NODE * len(run.values)):
         return _Nodes(run).results()
-
-
-@contextmanager
-def _rare_collections(young_objects: int) -> Iterator[None]:
-    """Lets the garbage collector wait for so many new objects.
-
-    By default, the messages in flight survive its first passes and count as old, which makes it scan all nodes again
-    and again. It is not switched off, because the user's code may create cycles.
-    """
-    usual = gc.get_threshold()
-    if usual[0]:
-        gc.set_threshold(max(usual[0], young_objects))
-    try:
-        yield
-    finally:
-        gc.set_threshold(*usual)
 
 
 class _Nodes:
