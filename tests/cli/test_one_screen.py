@@ -2,7 +2,6 @@
 
 import csv
 import random
-import re
 from functools import partial
 
 import pytest
@@ -43,6 +42,7 @@ def write_table(name, *, rows):
 def test_the_answer_of_measure_fits_with_all_default_sizes_of_a_table(monkeypatch):
     screen = Screen(monkeypatch)
     assert main(f"measure {TABLE} --trials 2000 --steps 20000 --out mine".split()) == 0
+    assert not [line for line in screen.lines if " done: " in line]
     answer = screen.lines[[line[:7] for line in screen.lines].index("Privacy") :]
     assert sum(1 + len(line) // 81 for line in answer) <= 23, "\n".join(answer)
 
@@ -71,8 +71,7 @@ def test_the_answer_of_measure_fits_with_all_default_sizes_of_a_table(monkeypatc
 def test_the_answer_fits_and_only_commands_are_wider_than_the_terminal(monkeypatch, command, rows):
     screen = Screen(monkeypatch)
     assert main(command.split()) == 0
-    finished_sizes = [line for line in screen.lines if re.match(r"size \d+ done: ", line)]  # these precede the answer
-    assert screen.rows - len(finished_sizes) <= rows, "\n".join(screen.lines)
+    assert screen.rows <= rows, "\n".join(screen.lines)
     assert [line for line in screen.lines if len(line) > 80 and not any(name in line for name in COMMANDS)] == []
 
 
