@@ -12,11 +12,13 @@ from p2p_labeldp import config
 from p2p_labeldp.common_settings import EPSILON, LOSS, PEERS, SETTINGS
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.fields import dotted, fields
+from p2p_labeldp.config.offers import KeyOffers
 from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, reworded, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.signatures import signature
+from p2p_labeldp.user_io.unknown_arguments import KeysOfCall
 
 ARGUMENTS = {
     # Some functions mean something else by `peers`, and `conditions` has the loss too, so these two keep their keys.
@@ -133,10 +135,10 @@ def knows_keys[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     return plain_arguments(function, _keys_of(function))
 
 
-def _keys_of(function: Callable[..., Any]) -> list[str]:
-    """Returns the keys that a hint for an unknown argument can offer; none if the function has no configuration."""
+def _keys_of(function: Callable[..., Any]) -> KeysOfCall | None:
+    """Returns what finds the keys for the hint at an unknown argument; None if the function has no configuration."""
     entry = ENTRY_POINTS.get(_JOBS.get(function.__name__, function.__name__))
-    return [] if entry is None else entry.offered_keys
+    return None if entry is None else lambda arguments: KeyOffers.of(entry, arguments)
 
 
 def _as_called(field: str, kwargs: Mapping[str, Any]) -> str:

@@ -5,7 +5,7 @@ from typing import NamedTuple
 from p2p_labeldp.common_settings import EPSILON, PEERS, QUORUM
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.scopes import SCOPES
-from p2p_labeldp.config.uses import Pipeline
+from p2p_labeldp.config.uses import Pipeline, Uses
 from p2p_labeldp.user_io.remedies import Reader, for_python
 
 
@@ -18,6 +18,7 @@ class EntryPoint(NamedTuple):
         deployed: Whether its parties are real ones.
         releases: Whether it can release labels or updates. Otherwise it promises no privacy.
         reader: Chooses the words of a remedy that its user can follow: options, arguments or keys.
+        engine: The engine that the call names. Only the hint for an unknown key goes by it.
     """
 
     command: str
@@ -25,6 +26,7 @@ class EntryPoint(NamedTuple):
     deployed: bool = False
     releases: bool = True
     reader: Reader = for_python
+    engine: str | None = None
 
     def as_command(self) -> EntryPoint:
         """Returns the same job for a user who types a command."""
@@ -36,10 +38,14 @@ class EntryPoint(NamedTuple):
         return self.reader is str
 
     @property
-    def offered_keys(self) -> list[str]:
-        """The keys that a hint may offer. The job reads them on some engine, in a round of labels if that is open."""
-        own = uses.of(self.command, pipeline=self.pipeline or "labels") if self.command else frozenset(uses.ALL)
-        return [key for key, scope in SCOPES.items() if own & scope.uses and self.key_of_option(key) == key]
+    def uses(self) -> Uses:
+        """Its uses on all engines. They are those of a round of labels if the pipeline is open."""
+        return uses.of(self.command, pipeline=self.pipeline or "labels") if self.command else frozenset(uses.ALL)
+
+    @property
+    def read_keys(self) -> list[str]:
+        """The keys that the job reads in one of its uses."""
+        return [key for key, scope in SCOPES.items() if self.uses & scope.uses and self.key_of_option(key) == key]
 
     def key_of_option(self, key: str) -> str:
         """Returns the key that an option or argument sets here, if it usually sets ``key``."""

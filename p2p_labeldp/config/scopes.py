@@ -86,6 +86,10 @@ def _above_zero(condition: str) -> ScopeNeed:
     return ScopeNeed(f"`{key}`", lambda config, _: getattr(config.conditions, condition) > 0, switch=key)
 
 
+def _limit(name: str) -> ScopeNeed:
+    return ScopeNeed(f"`policy.{name}`", lambda config, _: getattr(config.policy, name) is not None)
+
+
 def _has_images(config: Config) -> bool:
     from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS  # imports NumPy
 
@@ -163,6 +167,7 @@ SCOPES: dict[str, Scope] = {
     "mechanism.kind": Scope(_LABELS - _COMPARE, refused=_COMPARE, advice=_ALL_MECHANISMS),
     "mechanism.flip_probability": Scope(
         _LABELS - _COMPARE,
+        (_kinds("resampling", "own"),),
         refused=_COMPARE,
         instead=("updates.central_epsilon",),
         advice={"audit": "use --flip", "compare": "use " + Wording("--epsilon", python="epsilon=") + " instead"},
@@ -226,6 +231,7 @@ SCOPES: dict[str, Scope] = {
             ScopeNeed(
                 "real peers, or resampling without `permute`", lambda config, _: config.resamples, _RUN & _POPULATION
             ),
+            _kinds("resampling")._replace(among=_MEASURE),
         ),
         refused=_EVERYWHERE,
         advice={**_POOL, "run": _MASKS_NEED_PEERS},
@@ -252,7 +258,8 @@ SCOPES: dict[str, Scope] = {
     "policy.local_epsilon": Scope(
         _PEERS | _UPDATE_DEPLOY, refused=_RUN | _COMPARE, instead=("updates.budget",), advice=_OWN_LIMITS
     ),
-    **_each("policy", "colluders colluder_epsilon", Scope(_PEERS, refused=_RUN | _COMPARE, advice=_OWN_LIMITS)),
+    "policy.colluders": Scope(_PEERS, (_limit("colluder_epsilon"),), refused=_RUN | _COMPARE, advice=_OWN_LIMITS),
+    "policy.colluder_epsilon": Scope(_PEERS, (_limit("colluders"),), refused=_RUN | _COMPARE, advice=_OWN_LIMITS),
     "policy.minimum_size": Scope(_LABELS),
     "policy.enrolment_key": Scope(
         _LEARNERS,

@@ -5,8 +5,8 @@ similar spelling then misleads: the only key named ``epsilon`` is a peer's limit
 belongs to the topology. So a hint goes by the table of meanings first, and by spelling only then.
 
 A hint says what each offer means, because a user who took ``mechanism.tolerated_loss`` for a rate of dropouts would get
-a result in which nobody has dropped out. It does not look at the user's other settings. If an offer needs another
-engine or mechanism, the check of that setting says so.
+a result in which nobody has dropped out. A setting that needs another engine or mechanism than that of the
+call is not offered, because the call would refuse it. The hint says what it needs instead.
 """
 
 import re
@@ -305,17 +305,18 @@ _AROUND_A_WORD = re.compile(rf"^(n|num|number_of|{_MEASURES})_|_(count|ms|{_MEAS
 _LIKENESS = 0.8
 
 
-def hint(unknown: str, taken: Mapping[str, str], *, caller: str, section: str = "") -> str:
+def hint(unknown: str, taken: Mapping[str, str], keys: Mapping[str, str], *, caller: str, section: str = "") -> str:
     """Returns what an unknown name can mean, and nothing if no meaning is close.
 
     Args:
         unknown: The name of the key, option or argument.
         taken: The names and keys that the caller takes, each with the way to write it, such as ``--cluster-size``.
+        keys: The keys that the caller reads, each with the reason why this call cannot take it, if there is one.
         caller: A command such as ``run``, a function such as ``plan()``, ``key``, or ``vary`` for a varied setting.
         section: The section in which an unknown key stands.
     """
     word = unknown.lower().replace("-", "_").lstrip("_")
-    hints = (_offered(meant, taken, caller, section) for meant in _guesses(word, taken, section) if meant)
+    hints = (_offered(meant, taken, keys, caller, section) for meant in _guesses(word, taken, section) if meant)
     return next(filter(None, hints), "")
 
 
@@ -351,17 +352,24 @@ def _exactly(name: str) -> SettingMeaning:
     return meaning._replace(names=name)
 
 
-def _offered(meant: Sequence[SettingMeaning], taken: Mapping[str, str], caller: str, section: str) -> str:
+def _offered(
+    meant: Sequence[SettingMeaning], taken: Mapping[str, str], keys: Mapping[str, str], caller: str, section: str
+) -> str:
     """Speaks of two meanings at most. If the caller lacks the usual one, the hint begins by saying so."""
 
-    def written(meaning: SettingMeaning) -> str:
+    def name_of(meaning: SettingMeaning) -> str:
         names = sorted(meaning.names.split(), key=lambda name: name.rpartition(".")[0] != section)
-        return next((taken[name] for name in names if name in taken and not meaning.answer_for(caller)), "")
+        return next((name for name in names if name in taken and not meaning.answer_for(caller)), "")
+
+    def written(meaning: SettingMeaning) -> str:
+        name = name_of(meaning)
+        return taken[name] if name and not _why_refused(name, keys) else ""
 
     usual = meant[0]
     if answer := usual.answer_for(caller):
         return answer
-    if usual.fallback and not any(map(written, meant)):
+    barred = [one for one in meant if name_of(one) and not written(one)]
+    if usual.fallback and not barred and not any(map(written, meant)):
         meant = WORDS[usual.fallback]
     offers: dict[str, str] = {}
     for meaning in filter(written, meant):
@@ -369,8 +377,19 @@ def _offered(meant: Sequence[SettingMeaning], taken: Mapping[str, str], caller: 
     questions = [f"{words}?" + (text and f" It is {text}") for words, text in offers.items()]
 
     lack = "" if written(usual) else usual.otherwise or _about_missing_key(usual, taken)
+    if barred and (barred[0] is usual or not (lack or offers)):
+        subject = barred[0].text or barred[0].names
+        lack = f"{subject}{', ' if ',' in subject else ' '}" + _why_refused(name_of(barred[0]), keys)
     offered = ". Or ".join(questions[: 1 if lack else 2])
     return joined("; ", filter(None, (lack, offered and f"did you mean {offered}")))
+
+
+def _why_refused(name: str, keys: Mapping[str, str]) -> str:
+    """Returns why the call cannot take a key, or the option or argument that sets it; nothing if it can."""
+    if "." in name or name == "data":  # that argument also takes a whole configuration
+        return keys.get(name, "")
+    own = [key for meaning in MEANINGS if name in meaning.names.split() for key in meaning.names.split()]
+    return next((keys[key] for key in (*own, f"data.{name}") if key in keys), "")
 
 
 def _about_missing_key(meaning: SettingMeaning, taken: Mapping[str, str]) -> str:

@@ -10,14 +10,14 @@ import inspect
 import os
 import re
 import reprlib
-from collections.abc import Callable, Collection, Iterable, Mapping, Sized
+from collections.abc import Callable, Iterable, Mapping, Sized
 from pathlib import Path
 from typing import Any, cast
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io import user_paths
 from p2p_labeldp.user_io.signatures import signature
-from p2p_labeldp.user_io.unknown_arguments import check_call
+from p2p_labeldp.user_io.unknown_arguments import KeysOfCall, check_call
 
 _DATA = ("Any", "ArrayLike", "object", "Hashable")
 """Annotations of arguments that hold the user's data or objects, whose types and column names must be kept."""
@@ -53,7 +53,7 @@ def plain(value: Any, depth: int = _DEPTH) -> Any:
     return [plain(item, depth - 1) for item in numbers]
 
 
-def plain_arguments[F: Callable[..., Any]](function: F, keys: Collection[str] = ()) -> F:
+def plain_arguments[F: Callable[..., Any]](function: F, keys: KeysOfCall | None = None) -> F:
     """Decorator that applies ``plain`` to the arguments of a function or coroutine function.
 
     It follows the annotations. Data are passed on unchanged, and an argument that takes a ``Path`` gets every path as

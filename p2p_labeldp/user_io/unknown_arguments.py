@@ -13,13 +13,16 @@ from p2p_labeldp.user_io import meanings
 from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.signatures import signature
 
+type KeysOfCall = Callable[[Mapping[str, Any]], Mapping[str, str]]
+"""Gets the arguments of a call, and returns the ``keys`` for ``meanings.hint``."""
+
 
 def check_call(
-    function: Callable[..., Any], keys: Collection[str] = ()
+    function: Callable[..., Any], keys: KeysOfCall | None = None
 ) -> Callable[[Sequence[Any], Mapping[str, Any]], None]:
     """Returns a check that raises ``TypeError`` for an unknown keyword, or for too many positional arguments.
 
-    ``keys`` are those that the function reads from its configuration, if it has one.
+    ``keys`` is for a function that has a configuration.
     """
     title = function.__qualname__.removesuffix(".__init__")
     parameters = signature(function).parameters
@@ -32,7 +35,10 @@ def check_call(
             raise TypeError(_about_positions(title, names, positional, surplus=len(args) - len(positional)))
         for name in kwargs:
             if name not in parameters and inspect.Parameter.VAR_KEYWORD not in kinds:
-                remedy = _remedy(title, name, names, keys)
+                given = dict(zip(positional, args, strict=False)) | {
+                    key: value for key, value in kwargs.items() if key in parameters
+                }
+                remedy = _remedy(title, name, names, keys(given) if keys else {})
                 raise TypeError(f"{title}() got an unexpected keyword argument {name!r}; {remedy}")
 
     return check
@@ -68,14 +74,14 @@ def _about_positions(title: str, names: Sequence[str], positional: Collection[st
     return f"{text}; give {'the others' if by_position else 'each'} by name: {', '.join(by_name)}"
 
 
-def _remedy(title: str, unknown: str, names: Sequence[str], keys: Collection[str]) -> str:
+def _remedy(title: str, unknown: str, names: Sequence[str], keys: Mapping[str, str]) -> str:
     taken = {name: f"{name}=" for name in names}
     for key in keys:
         if "settings" in names:
             taken[key] = f"settings={{{key!r}: ...}}"
         elif "conditions" in names and key.startswith("conditions."):
             taken[key] = f"conditions={{{key.partition('.')[2]!r}: ...}}"
-    if hint := meanings.hint(unknown, taken, caller=f"{title}()"):
+    if hint := meanings.hint(unknown, taken, keys, caller=f"{title}()"):
         return for_python(hint)
     listed = f"its arguments are {', '.join(names)}" if names else "it takes none"
     if "overrides" in names:

@@ -55,8 +55,8 @@ def complaints(name):
         ("clusters.degree", "topology.degree?"),
         ("topology.p", "the keys are kind"),
         ("mechanism", "mechanism.kind?"),
-        ("clusters.xyz", "the keys are count, minimum_size, size, pixels"),
-        ("clusters.method", "the keys are count, minimum_size, size, pixels"),
+        ("clusters.xyz", "the keys are count, minimum_size, size; other settings allow pixels"),
+        ("clusters.method", "the keys are count, minimum_size, size; other settings allow pixels"),
         ("xyz", "the sections are data, clusters, "),
     ],
 )
@@ -92,9 +92,16 @@ def test_an_offer_that_is_easily_mistaken_says_what_it_means():
         ("federate --set epsilon=1", "did you mean updates.central_epsilon? It is the epsilon to guarantee"),
         ("learner --set peers=5", "did you mean exchange.quorum? It is the number of peers"),
         ("compare --set latency=1", "given; no key sets the mean delay of a message in seconds here"),
+        ("sweep iris --vary colluders=1,2", "from `account --colluders 2 --cluster-size 20 --flip 0.1`"),
+        ("sweep iris --mechanism masked_counts --vary colluders=1,2", "may help the learner in masked counts"),
+        ("run --engine population --set latency=1", "can be set only with --engine virtual or --engine processes"),
+        ("run --set mechanism.flor=0.1", "mechanism.floor can be set only with mechanism.kind cluster_rr"),
+        ("run --flip 0.1 --set eps=1", "the epsilon to guarantee can be set only without --flip"),
+        ("run --peers 9 --set clients=5", "the number of peers is already set by --peers"),
+        ("compare --set conditions.xyz=1", "no key of this section has an effect here"),
     ],
 )
-def test_only_a_key_that_the_command_reads_is_offered(capsys, command, ending):
+def test_only_a_key_that_the_call_takes_is_offered(capsys, command, ending):
     assert main(command.split()) == 2
     assert capsys.readouterr().err.endswith(f"{ending}\n")
 

@@ -48,7 +48,7 @@ def test_nested_settings_are_the_dotted_ones():
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"fan_out": 2}, r"^settings: 'fan_out' given; did you mean network\.fan_out\?"),
+        ({"fan_out": 2}, r"^settings: 'fan_out' given; network\.fan_out can be set only with engine="),
         ({"data": 40}, r"^settings: 'data' given; did you mean data\.csv\?"),
         ({"epsilon": 2}, r"^settings: 'epsilon' given; did you mean mechanism\.target_epsilon\?"),
         ({"seed": 2}, "^settings: 'seed' given; a simulation has the argument seed"),

@@ -1,6 +1,6 @@
 """Every word of the table of meanings is tried in every command and function, and each printed offer is followed.
 
-An offer must change what the call does, unless the answer names the engine or the other setting that it needs. The
+The call must accept each offer, with its own engine, mechanism and other settings, and must then do something else. The
 offers are read from the output, so a new word, command or hint is checked without being listed.
 """
 
@@ -39,7 +39,6 @@ VALUES = {
     "malicious": "adversary rule",
     "masked_counts": "mechanism.kind",
     "ring": "topology.kind",
-    "permute": "exchange.kind",
     "naive_bayes": "model",
     "logistic_regression": "updates.model",
     "wine": "name",
@@ -69,7 +68,7 @@ NOT_FOLLOWED = {
 _KEY = r"[a-z]+(?:\.[a-z_]+)+"
 _WHAT = rf"--set {_KEY}=VALUE|--[a-z-]+|\w+=\{{'[\w.]+': \.\.\.\}}|\w+=|{_KEY}"
 OFFER = re.compile(rf"(?:did you mean|Or) ({_WHAT})\?")
-NEVER_READ = re.compile(r"[Nn]o such|unexpected keyword|is not a setting|no effect on (`|private updates|a round of)")
+NOT_READ = re.compile("has no effect|have no effect")
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -106,8 +105,10 @@ def name_in(what):
 def value_for(name, call):
     if name.endswith("adversary") and call.startswith(("learner", "manifest", "deploy")):
         return "curious"  # the other one is their default
-    if name == "mechanism.kind" and "--flip" in call:
+    if name == "mechanism.kind" and re.search(r"--flip|flip=", call):
         return "resampling"  # no other one has a flip probability
+    if name == "exchange.kind":
+        return "resample"  # the other value is only for arrays
     if name == "data.name" and call.startswith("measure"):
         return "breast-cancer"  # some audits need two classes
     return VALUE_OF.get(name) or VALUE_OF[name.rpartition(".")[2]]
@@ -142,7 +143,7 @@ def outcome(text):
 
 
 def faults_of(base, hints, *, varied=False):
-    """Follows each distinct offer of some hints. Returns those that the call never reads, or ignores in silence."""
+    """Follows each distinct offer of some hints. Returns those that the call refuses or ignores."""
     follow = followed_in_python if Call(base).is_python else followed_in_command
     offers = {offer: hint for hint in hints for offer in offers_in(hint)}
     assert offers
@@ -155,12 +156,12 @@ def faults_of(base, hints, *, varied=False):
         name = name_in(offer)
         if name in KEYS:
             has_effect = str(after.values.get(name)) in (value_for(name, base), value_for(name, base) + ".0")
-        elif name == "delta" and base.startswith("audit"):  # its stopped call does not show that
+        elif name in ("delta", "adversary") and base.startswith("audit"):  # its stopped call does not show these
             has_effect = True
         else:
             has_effect = (after.values, after.facts) != (outcome(base).values, outcome(base).facts)
         said = " ".join(filter(None, (after.error, *after.messages)))
-        if NEVER_READ.search(said) or not (has_effect or after.error):
+        if after.error or (NOT_READ.search(said) and said != " ".join(outcome(base).messages)) or not has_effect:
             faults.append(f"{hint}\n  {text}\n  {said}")
     print(*faults, sep="\n")  # pytest shortens a long list
     return faults
@@ -183,10 +184,12 @@ WITH_SETTINGS = [
     "run iris --engine population --mechanism uniform_rr",
     "run breast-cancer --engine population --mechanism masked_feature_sums",
     "sweep breast-cancer --vary learner.method=plain --trials 1",
+    "run breast-cancer --engine virtual --mechanism masked_counts --clusters 3",
     "compare breast-cancer",
     "measure breast-cancer",
     "measure breast-cancer --mechanism masked_counts",
     "audit",
+    "audit --engine virtual",
     "federate",
     "federate masked-updates --engine population",
     "learner breast-cancer",
@@ -231,6 +234,7 @@ def test_the_offers_for_a_varied_setting_work(settings):
         "simulate(data='breast-cancer')",
         "simulate(X, y, mechanism='uniform_rr', epsilon=2)",
         "sweep('breast-cancer', vary={'learner.method': ['plain']}, trials=1)",
+        "simulate(data='breast-cancer', engine='population', flip=0.2)",
         "compare(data='breast-cancer')",
         "measure(data='breast-cancer')",
         "audit(trials=100)",

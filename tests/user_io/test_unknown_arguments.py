@@ -47,7 +47,7 @@ def test_a_word_without_a_meaning_lists_the_arguments(name):
         ("measure", "n_jobs", "did you mean jobs=?"),
         ("simulate", "dataset", "did you mean data=?"),
         ("compare", "csv", "did you mean data=?"),
-        ("compare", "labels", "Or label=?"),
+        ("compare", "labels", "did you mean y=?"),
         ("release_labels", "labels", "did you mean y=?"),
         ("compare", "flip", "so use epsilon"),
         ("roster_epsilon", "flip", "did you mean flip_probability=?"),

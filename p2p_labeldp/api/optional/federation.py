@@ -170,7 +170,7 @@ def federate(
         if epsilon is not None:
             check_number(epsilon, "epsilon", above=0)
         changes = changes_of(settings, peers=peers, epsilon=epsilon)
-        request = _request(source, changes, public=public, classes=classes, seed=given_seed)
+        request = _request(source, changes, public=public, classes=classes, seed=given_seed, engine=engine)
         rows = None if source.X is None else _CallerRows(source, public, classes)
         if engine is None:
             engine = repeats.engine_of(request.settings) or "population"
@@ -267,6 +267,7 @@ def _request(
     public: tuple[Any, Any] | None,
     classes: Sequence[Any] | None,
     seed: Seed,
+    engine: str | None,
 ) -> JobRequest:
     """Returns the request of a Python caller. The default seed is only for built-in data."""
     own_seed = None if seed is _SEED else seed_of(seed)
@@ -276,7 +277,7 @@ def _request(
     for name, value in (("y", source.y), ("public", public)):
         if value is not None:
             raise ConfigurationError("given without X; add X, or leave it out", field=name)
-    request = source.request(changes, "federate", FederateListener(), classes=classes, seed=own_seed)
+    request = source.request(changes, "federate", FederateListener(), classes=classes, seed=own_seed, engine=engine)
     if seed is _SEED and request.config.data.csv is None:
         return replace(request, settings=request.settings._replace(seed=int(_SEED)))
     return request
