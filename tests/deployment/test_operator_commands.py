@@ -110,5 +110,5 @@ def test_kubernetes_gets_its_learner_only_after_every_key_of_a_peer_is_deleted(a
 
 
 def test_outside_a_deployment_the_learner_names_its_option_and_the_enrolment_key(capsys):
-    assert at_a_second_start(capsys).endswith("a new round needs another --out")
+    assert at_a_second_start(capsys).endswith("another --out, and a new key unless it repeats a named question")
     assert "enrolment key" in at_the_end(capsys)

@@ -26,7 +26,7 @@ def _folder(tmp_path, monkeypatch):
     for name in ("http_proxy", "HTTP_PROXY"):
         monkeypatch.delenv(name, raising=False)
     Path("ages.csv").write_text("age\n41.5\n50.5\n63.5\n")
-    for key in (*KEYS, "learner.key"):
+    for key in KEYS:
         assert main(["keygen", key]) == 0
 
 
@@ -38,7 +38,8 @@ def start(*arguments):
 def asking(question, *, out):
     """Gives a learner and the command that it prints, and then waits for its end."""
     [port] = free_ports(1)
-    arguments = f"learner ages.csv --label {question} --classes yes,no --key learner.key --listen 127.0.0.1:{port}"
+    assert main(["keygen", f"{out}.key"]) == 0
+    arguments = f"learner ages.csv --label {question} --classes yes,no --key {out}.key --listen 127.0.0.1:{port}"
     with start(*arguments.split(), f"--out={out}", "--set=clusters.minimum_size=3", *unhurried.SETTINGS) as learner:
         command = learner.says(r"(peer my\.json .*)\n")[1]
         assert "--label-id" not in command

@@ -150,9 +150,9 @@ def test_a_window_that_wakes_in_the_next_round_joins_only_what_the_person_has_ag
     organiser.shows(r"\b1 of 12 joined")
     os.kill(student.process.pid, signal.SIGSTOP)
     organiser.kill()
-    for file in seminar.folder.glob("learner.key.state*"):  # so that the learner opens a new round
+    for file in seminar.folder.glob("learner.key.*"):  # so that the learner opens a new round
         file.unlink()
-    organiser = seminar.organiser("second", named, "--new-state", *changes)
+    organiser = seminar.organiser("second", named, *changes)
     os.kill(student.process.pid, signal.SIGCONT)
     if joins:
         organiser.shows(r"\b1 of 12 joined")
