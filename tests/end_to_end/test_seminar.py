@@ -53,10 +53,10 @@ def start_and_finish(organiser, windows):
     assert [window.status() for window in (*windows, organiser)] == [0] * (len(windows) + 1)
 
 
-def verify(seminar, out, receipt, capsys):
+def verify(seminar, out, learner_id, receipt, capsys):
     capsys.readouterr()
     statement = str(seminar.folder / out / "guarantee.json")
-    status = main(["verify", statement, "--learner-key", seminar.learner_id, "--receipt", str(receipt)])
+    status = main(["verify", statement, "--learner-key", learner_id, "--receipt", str(receipt)])
     assert status == 0, capsys.readouterr()
 
 
@@ -94,6 +94,8 @@ def test_eleven_of_twelve_answer_and_a_question_is_answered_only_once(seminar, c
     assert main(["verify", str(seminar.folder / "first")]) == 0
     [first_receipt] = seminar.own_folder(2).glob("*.receipt")
 
+    first_id = seminar.learner_id
+    seminar.renew_learner_key()
     organiser = seminar.organiser("second", *options)
     repeating, *students = arrive(seminar, range(1, 10))
     repeating.answer("'exam' of .*Type 'new'.*?: ", "")
@@ -105,5 +107,5 @@ def test_eleven_of_twelve_answer_and_a_question_is_answered_only_once(seminar, c
     start_and_finish(organiser, students)
 
     [second_receipt] = set(seminar.own_folder(2).glob("*.receipt")) - {first_receipt}
-    verify(seminar, "first", first_receipt, capsys)
-    verify(seminar, "second", second_receipt, capsys)
+    verify(seminar, "first", first_id, first_receipt, capsys)
+    verify(seminar, "second", seminar.learner_id, second_receipt, capsys)

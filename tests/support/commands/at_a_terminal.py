@@ -151,9 +151,15 @@ class Seminar:
         self.folder = folder
         self._running = running
         self.port = free_ports(1)[0]
+        self.renew_learner_key()
+        (folder / "questions.csv").write_text("age,faculty\n20,arts\n40,law\n30,science\n")
+
+    def renew_learner_key(self):
+        """Gives the organiser a new key, as each question needs."""
+        for file in self.folder.glob("learner.key*"):
+            file.unlink()
         self.learner_id = self.create_key("learner.key")
         self.address = f"{self.learner_id}@127.0.0.1:{self.port}"
-        (folder / "questions.csv").write_text("age,faculty\n20,arts\n40,law\n30,science\n")
 
     def create_key(self, name):
         """Writes a key file, and returns its id."""
