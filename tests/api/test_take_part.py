@@ -160,7 +160,7 @@ async def test_parties_that_are_cancelled_after_the_roster_continue_their_round(
     )
     with pytest.raises(asyncio.CancelledError):
         await first
-    assert "out" not in os.listdir()
+    assert os.listdir("out") == ["unfinished.json"]
     assert (await everybody()).result.outcomes == {"reported": 3}
 
 
