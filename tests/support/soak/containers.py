@@ -4,10 +4,10 @@
 
 The three images of configs/deploy/build-image must exist. The case ``seeded`` uses the study image, and its transcript
 must equal that of the virtual engine for the same seed. The other cases use the deployed image with the files that
-``p2p-labeldp deploy compose`` writes: ``no-fault``, ``faults``, whose faults are drawn from the seed, the orderly
-restarts of ``restarts``, the early stops of ``late_up`` and ``ctrl_c``, and the commands of ``named_service``. Each
-round must end, with one outcome for each peer, and nothing may be released twice. This is checked in the output and the
-state files of the containers.
+``p2p-labeldp deploy compose`` writes: ``no-fault``, ``faults``, whose faults are drawn from the seed, ``refusal``,
+the orderly restarts of ``restarts``, the early stops of ``late_up`` and ``ctrl_c``, and the commands of
+``named_service``. Each round must end, with one outcome for each peer, and nothing may be released twice. This is
+checked in the output and the state files of the containers.
 """
 
 import argparse
@@ -50,10 +50,11 @@ PORT = 7741
 PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; two busy cores start 21 containers
 GRACE = 90.0  # beyond the last deadline
 PATIENCE_SECONDS = 600  # for any one step
+ALL_REFUSED = "no peer has reported (refused: 12)"  # the last line of a shard with twelve peers
 KINDS = ("kill", "pause", "cut")
 CASES = (
     *("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up", "lost-volume"),
-    *("late-up", "named-service", "ctrl-c-terminal", "ctrl-c-pipe", "ctrl-c-gap"),
+    *("refusal", "late-up", "named-service", "ctrl-c-terminal", "ctrl-c-pipe", "ctrl-c-gap"),
 )
 
 
@@ -408,6 +409,34 @@ def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Count
         shutil.rmtree(scratch)
 
 
+def too_strict(shard: str) -> str:
+    """Returns the file of a shard with a limit that the deployment's round exceeds."""
+    content = json.loads(shard)
+    content["limits"]["max_epsilon"] /= 2
+    return json.dumps(content)
+
+
+def refused_round() -> str:
+    """Runs a round that all peers refuse. Each shard must say so, and Docker must not start it again."""
+    with tempfile.TemporaryDirectory(prefix="p2p-containers-") as name:
+        arguments = ["breast-cancer", "--peers=24", "--shards=2", "--clusters=1"]
+        deployment = Deployment(Path(name, "round"), arguments, project=f"p2p-soak-{os.getpid()}-refusal")
+        for file in Path(name).glob("round/secrets/shard-*.json"):
+            file.write_text(too_strict(file.read_text()))
+        try:
+            deployment.compose("up", "--detach")
+            shards = list(map(deployment.container, deployment.services))
+            states = "inspect", "--format", "{{.State.Status}}", *shards
+            wait_until(lambda: set(docker(*states).split()) == {"exited"}, "the shards ended")
+            restarts = docker("inspect", "--format", "{{.RestartCount}}", *shards).split()
+            assert set(restarts) == {"0"}, f"Docker restarted the shards {' and '.join(restarts)} times"
+            for service in deployment.services:
+                assert ALL_REFUSED in deployment.log(service), deployment.log(service)[-1000:]
+        finally:
+            deployment.compose("down", "--volumes", "--timeout", "1")
+    return "each shard said that its peers had refused, and none was restarted"
+
+
 def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
     """Runs a case, and yields a line for each of its rounds."""
     from support.soak import ctrl_c, late_up, named_service, restarts  # they import this module
@@ -423,6 +452,8 @@ def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
             what = "".join(f"{n} {kind}; " for kind, n in Counter(fault.kind for fault in faults).items())
             yield what + ", ".join(f"{n} {name}" for name, n in ended.most_common())
             assert number or ended == {"reported": given.peers}, "without faults every peer reports"
+    elif case == "refusal":
+        yield refused_round()
     elif case == "late-up":
         yield from late_up.up_after_all_delays()
     elif case == "named-service":

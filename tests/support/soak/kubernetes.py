@@ -31,9 +31,12 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+import yaml
+
 from p2p_labeldp import events
 from p2p_labeldp.deployment.kubernetes import LEARNER
-from support.soak.containers import wait_until
+from p2p_labeldp.network.exits import Exit
+from support.soak.containers import ALL_REFUSED, too_strict, wait_until
 from support.soak.kubernetes_faults import (
     Choice,
     Victims,
@@ -185,6 +188,23 @@ def without_peers(round_: Round) -> str:
     return "no reports, and the Job failed"
 
 
+def refused_by_all(round_: Round) -> str:
+    """Runs a round that all peers refuse. The Job of each shard must fail with its first pod."""
+    file = round_.folder / "round/peers.yaml"
+    objects = list(yaml.safe_load_all(file.read_text()))
+    for secret in (one for one in objects if one["kind"] == "Secret"):
+        secret["stringData"] = {name: too_strict(shard) for name, shard in secret["stringData"].items()}
+    file.write_text(yaml.safe_dump_all(objects))
+    round_.follow("start the round")
+    round_.wait_for_end(round_.shards, expected="Failed")
+    for job in round_.shards:
+        pods = round_.get("pods", "-l", f"job-name={job}")["items"]
+        statuses = [pod["status"]["containerStatuses"][0]["state"]["terminated"]["exitCode"] for pod in pods]
+        assert statuses == [Exit.REFUSED], f"the pods of {job} ended with {statuses}"
+        assert any(ALL_REFUSED in line.values() for line in round_.log([job])), f"{job} did not say why it failed"
+    return "the Job of each shard failed with its first pod"
+
+
 def ended_by_hand(round_: Round) -> str:
     """Ends a round whose peers never come, with the command that the learner prints."""
     round_.kubectl("create", "-f", "round/learner.yaml")
@@ -280,6 +300,7 @@ CASES = {
     "masked-counts": Case(f"{SMALL} --set mechanism.kind=masked_counts", without_fault),
     "late-learner": Case(SMALL, with_late_learner),
     "no-peers": Case(f"{SMALL} --set exchange.deadlines.join=10 --set exchange.deadlines.exchange=10", without_peers),
+    "refusal": Case(SMALL, refused_by_all),
     "end-waiting": Case(SMALL, ended_by_hand),
     "delete-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.delete, one_shard)),
     "kill-shard": Case(f"{TABLE} --shards 2", partial(with_fault, Victims.kill, one_shard)),
