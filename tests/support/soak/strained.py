@@ -3,9 +3,12 @@
     PYTHONPATH=tests python -m support.soak.strained --loss 0.2 --rounds 3          # needs root
     PYTHONPATH=tests python -m support.soak.strained --peers 100 --shards 10 --busy 2
     PYTHONPATH=tests python -m support.soak.strained --other OLD/bin/python --other-shards 3
+    PYTHONPATH=tests python -m support.soak.strained --other OLD/bin/python --other-shards 6 --other-learner \\
+        --patient --upgrade-at committed
 
 The commands `learner` and `shard` run the round. With --loss each runs in its own network namespace, all messages pass
-through ``dropping_proxy``, and the virtual engine predicts the same round.
+through ``dropping_proxy``, and the virtual engine predicts the same round. With --upgrade-at, the parties of the other
+version are killed during the round, and this version goes on with their files.
 """
 
 import argparse
@@ -76,6 +79,7 @@ def play(options, seed):
     """Runs one round, and prints how its peers ended."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        log = folder / "log"  # of the shards that will be upgraded
         hosts = stack.enter_context(Hosts(options.shards + 2)) if options.loss else None
         public = hosts.address(0) if hosts else LOOPBACK  # the proxy is on host 0, and the learner on host 1
 
@@ -89,7 +93,18 @@ def play(options, seed):
         def party(host, other, *arguments):
             bind = hosts.address(host) if hosts else LOOPBACK
             python = options.other if other else sys.executable
-            return start(host, python, *CLI, *arguments, "--bind", bind, "--json", "--quiet")
+            command = (host, python, *CLI, *arguments, "--bind", bind, "--json")
+            if options.upgrade_at and other and arguments[0] == "shard":
+                return start(*command, "--log-json", stderr=stack.enter_context(log.open("a")))
+            return start(*command, "--quiet")
+
+        def shard(i, other):
+            return party(2 + i, other, "shard", folder / f"{i}.json", "--state", folder / f"state-{i}")
+
+        def learner(other):
+            given = (f"--set={setting}" for setting in settings(options.peers, patient=options.patient))
+            listen = f"--listen={public}:{learner_port}"
+            return party(1, other, "learner", DATA, listen, "--key", folder / "key", "--out", folder / "out", *given)
 
         learner_port, *ports = free_ports(options.peers + 1)
         python = options.other if options.other_learner else sys.executable
@@ -103,18 +118,23 @@ def play(options, seed):
         for _ in range(options.busy):
             start(0, sys.executable, "-c", "while True: pass")
         began = time.monotonic()
-        shards = [
-            party(2 + i, i < options.other_shards, "shard", folder / f"{i}.json", "--state", folder / f"state-{i}")
-            for i in range(options.shards)
-        ]
-        given = (f"--set={setting}" for setting in settings(options.peers, patient=options.patient))
-        listen = f"--listen={public}:{learner_port}"
-        party(
-            1, options.other_learner, "learner", DATA, listen, "--key", folder / "key", "--out", folder / "out", *given
-        )
-        ends = [json.loads(line) for shard in shards for line in shard.communicate()[0].splitlines()]
+        shards = [shard(i, i < options.other_shards) for i in range(options.shards)]
+        learning = learner(options.other_learner)
+        if options.upgrade_at:
+            while f'"event": "{options.upgrade_at}"' not in log.read_text():
+                assert learning.poll() is None, f"no peer has logged {options.upgrade_at}"
+                time.sleep(0.01)
+            old = shards[: options.other_shards] + [learning] * options.other_learner
+            for process in old:
+                process.kill()
+            print("killed:", sum(process.wait() < 0 for process in old), "of", len(old), flush=True)
+            shards[: options.other_shards] = [shard(i, other=False) for i in range(options.other_shards)]
+            learning = learner(other=False) if options.other_learner else learning
+        ends = [json.loads(line) for process in shards for line in process.communicate()[0].splitlines()]
         outcomes = Counter(end.get("reason") or end["outcome"] for end in ends)
         print(f"real peers, after {time.monotonic() - began:.0f} s: {dict(outcomes)}", flush=True)
+        learning.communicate()
+        print("status of the learner:", learning.returncode, flush=True)
         if hosts:
             print("messages, and lost ones:", proxy.communicate("end\n")[0].strip())
         return outcomes["reported"]
@@ -130,8 +150,11 @@ def main():
     parser.add_argument("--other", help="Python of another version")
     parser.add_argument("--other-shards", type=int, default=0, help="shards that run the other version")
     parser.add_argument("--other-learner", action="store_true", help="the learner runs the other version")
+    parser.add_argument("--upgrade-at", metavar="EVENT", help="in the log of one of --other-shards, such as took")
     parser.add_argument("--patient", action="store_true", help="the learner has its default times, not fixed deadlines")
     options = parser.parse_args()
+    if options.upgrade_at and not options.other_shards:
+        parser.error("--upgrade-at needs --other-shards")
     reported = sum(play(options, seed) for seed in range(options.rounds))
     print(f"real peers: {reported / options.rounds / options.peers:.1%} report")
     if options.loss:
