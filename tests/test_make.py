@@ -109,21 +109,24 @@ def test_the_same_pythons_are_promised_everywhere(make):
         assert f"Python {' or '.join(PYTHONS)}" in (ROOT / page).read_text(encoding="utf-8")
 
 
-# Like pyenv's, this python3 starts only an installed version, which is that of .python-version unless one is chosen.
+# Like pyenv's, this python3 starts the version of .python-version unless another is chosen. If that is not installed,
+# it starts the old Python of the system.
 SHIM = """\
 version=${PYENV_VERSION:-$(cat .python-version)}
-case " $INSTALLED " in *" $version "*) echo "$version $*" ;; *) exit 127 ;; esac
+case " $INSTALLED " in *" $version "*) ;; *) version=3.11 ;; esac
+[ "$1" != -c ] || exec "$REAL" -S -c "import sys; sys.version_info = (3, ${version#3.}); $2"
+echo "$version $*"
 """
 
 
 @pytest.mark.skipif(sys.platform == "win32" or not shutil.which("make"), reason="needs make and a shell")
 @pytest.mark.parametrize(
-    ("installed", "started"), [("3.14 3.15", "3.14"), ("3.14", "3.14"), ("3.15 global", "3.15"), ("global", "global")]
+    ("installed", "started"), [("3.14 3.15", "3.14"), ("3.14", "3.14"), ("3.15 3.16", "3.15"), ("3.16", "3.16")]
 )
 def test_make_finds_a_python_whichever_pyenv_has(tmp_path, installed, started):
-    for name, text in {"python3": SHIM, "pyenv": "echo global"}.items():
+    for name, text in {"python3": SHIM, "pyenv": "echo 3.16"}.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{text}")
         (tmp_path / name).chmod(0o755)
-    settings = {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}", "INSTALLED": installed}
+    settings = {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}", "INSTALLED": installed, "REAL": sys.executable}
     said = subprocess.check_output(["make", "demo"], cwd=ROOT, env=settings, text=True)
     assert said == f"{started} make.py demo\n"

@@ -59,7 +59,7 @@ def ascending(values: npt.ArrayLike) -> list[int]:
     """Returns the indices of the classes in the order of ``np.unique``, or in their own if they cannot be compared."""
     array = np.asarray(values)
     try:
-        return np.argsort(array, kind="stable").tolist()
+        return [int(index) for index in np.argsort(array, kind="stable")]
     except TypeError:
         return list(range(len(array)))
 

@@ -136,6 +136,15 @@ def test_every_caller_gets_the_scores_of_sorted_classes(classes):
         assert call(done.predict_proba, X) == pytest.approx(done.as_classifier().predict_proba(X))
 
 
+def test_a_result_from_before_the_refusal_keeps_its_columns_and_says_that_they_are_unsorted():
+    done = simulated(UNSORTED)
+    done.result.versions["p2p_labeldp"] = "0.16.0"
+    check_scores_are_refused(done)
+    done.result.versions["p2p_labeldp"] = "0.9.0"
+    with pytest.warns(UserWarning, match=r"not sorted.*as_classifier\(\)"):
+        assert done.predict_proba(X) == pytest.approx(done.as_classifier().predict_proba(X)[:, ::-1])
+
+
 def check_order_of_numpy(model, rows, y):
     assert model.classes_.tolist() == np.unique(y).tolist()
     for column, label in enumerate(np.unique(y)):

@@ -225,7 +225,7 @@ def test_the_predictions_for_a_table_equal_its_column_of_labels(kind, tmp_path):
 
 
 @pytest.mark.medium
-@pytest.mark.parametrize("classes", [["no", "yes"], ["no", "never", "yes"]])
+@pytest.mark.parametrize("classes", [["no", "yes"], ["no", "unsure", "yes"]])
 def test_scores_are_given_for_a_frame_with_texts_and_gaps(classes):
     features, positive = rows()
     weights = np.where(features[:, 1] > 1, np.nan, features[:, 1])
