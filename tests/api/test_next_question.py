@@ -365,7 +365,7 @@ async def test_a_peer_that_wakes_with_a_spent_label_joins_no_repeat(organiser, m
 @with_open_round
 async def test_a_second_release_is_allowed_only_for_the_round_that_its_owner_has_started(organiser, monkeypatch):
     await organiser.until_spent("week-1")
-    again = {"another_roster": True, "max_epsilon": None, "max_local_epsilon": 10.0}
+    again = {"another_roster": True, "max_epsilon": 10.0}
     task, heard = await sleep_through_a_round(organiser, monkeypatch, question="mood", **again)
     assert (await asyncio.wait_for(task, 600)).outcome == "late"
     assert sum(isinstance(event, Joined) for event in heard) == 1

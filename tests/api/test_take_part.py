@@ -62,7 +62,7 @@ def test_peers_in_a_thread_join_the_command_which_has_no_label(capsys):
         peers = threads.submit(asyncio.run, three())
         assert main(command) == 0
     for outcome in peers.result():
-        assert (outcome.outcome, outcome.reason, outcome.spent, outcome.delta) == ("reported", None, True, 1 / 9)
+        assert (outcome.outcome, outcome.reason, outcome.spent, outcome.delta) == ("reported", None, True, 1 / 400)
         assert outcome.epsilon <= 1 < outcome.local_epsilon
     assert main(["verify", "out", "--learner-key", address, "--receipt", "keys/0.key.state"]) == 0
     assert main(["report", "out"]) == 0

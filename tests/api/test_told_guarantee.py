@@ -99,7 +99,7 @@ def test_if_the_learner_can_add_members_no_text_says_that_epsilon_holds_whatever
 def test_a_closed_round_has_its_epsilon_against_any_learner(capsys):
     played = Round(office="office.key")
     outcome = played.outcomes[0]
-    assert (outcome.epsilon, outcome.delta, outcome.mechanism) == (1.0, 1 / 9, "resampling")
+    assert (outcome.epsilon, outcome.delta, outcome.mechanism) == (1.0, 1 / 400, "resampling")
     assert (outcome.adversary, outcome.open_to_all, played.result.open_to_all) == ("malicious", False, False)
     assert "anyone can join" not in played.warnings
     for text in played.texts(capsys):
@@ -149,7 +149,7 @@ def test_a_curious_roster_gives_only_the_local_epsilon_unless_the_peer_trusts_th
 
 
 def test_a_large_delta_causes_a_warning(capsys):
-    played = Round()
+    played = Round(max_epsilon=1.0)
     assert "delta is 0.112, above 1/400" in played.warnings
     assert "warning: delta is 0.112, above 1/400" in played.texts(capsys)[0]
 

@@ -282,10 +282,11 @@ async def test_a_peer_that_must_refuse_a_second_roster_stays_out_until_it_has_th
         repeated = await visit(opened, another_roster=True, **{limit: 1.0})
         assert repeated.outcome == "reported"
     async with learner("second.key") as opened:
-        refused = await visit(opened, another_roster=True, **{limit: 1.0})
+        again = {"another_roster": True, "max_epsilon": 10.0}
+        refused = await visit(opened, **again | {limit: 1.0})
         assert (refused.outcome, refused.reason, refused.spent) == ("refused", reason, True)
         needed = float(refused.cause.partition(f"needs at least {limit}=")[2])
-        assert (await visit(opened, another_roster=True, **{limit: needed})).outcome == "waiting"
+        assert (await visit(opened, **again | {limit: needed})).outcome == "waiting"
 
 
 @own_clock.on_own_clock
