@@ -24,15 +24,20 @@ class PoolWitness:
         self._cast = cast
         self._name_of = name_of
         self._with_pool: set[bytes] = set()
+        self._stored_answers: dict[bytes, set[Name]] = defaultdict(set)
 
     def _of(self, party: bytes) -> Conduct:
         return self.conduct[self._name_of(party)]
 
     def started(self, peer: bytes) -> None:
-        """Notes a start of a peer. Unless it has a pool, it has lost its answers and has to call again."""
+        """Notes a start of a peer. Unless it has a pool, it calls again, and has only the answers that it stored."""
         if peer not in self._with_pool:
             self._of(peer).called.clear()
-            self._of(peer).reached.clear()
+            self._of(peer).reached.intersection_update(self._stored_answers[peer])
+
+    def stored_claim(self, peer: bytes) -> None:
+        """Notes that a peer has stored the answers that were delivered to it so far."""
+        self._stored_answers[peer] = set(self._of(peer).reached)
 
     def took_pool(self, peer: bytes) -> None:
         """Notes that a peer has stored its pool. Later answers do not count."""

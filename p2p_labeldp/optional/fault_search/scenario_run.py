@@ -276,6 +276,8 @@ class ScenarioRun:
         elif isinstance(event, stored_events.Departed) and not event.is_back:
             is_signed = any(isinstance(earlier, stored_events.Rostered) for earlier in self._events)
             (self._left_roster if is_signed else self._left_joining).add(self._name(event.member))
+        elif isinstance(event, stored_events.Claimed):
+            self._witness.stored_claim(party)
         elif isinstance(event, stored_events.TookPool):
             self._witness.took_pool(party)
         elif isinstance(event, stored_events.CommittedTo):

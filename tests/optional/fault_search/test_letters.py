@@ -40,7 +40,7 @@ def violations(seeds):
 
 def test_the_search_finds_a_peer_that_stores_its_reach_without_the_sealed_labels(monkeypatch):
     store_the_reach(monkeypatch)
-    assert any("reported without an answer that it needs" in violation for violation in violations(range(20)))
+    assert any("without the flipped label of its selected member" in violation for violation in violations(range(20)))
 
 
 @pytest.mark.parametrize(

@@ -79,7 +79,7 @@ def test_nights_do_not_make_a_cluster_wait_for_ever_for_a_member_that_has_gone(h
     played = MailRound(6, mail=2 * DAY, patience=20 * DAY, join=4.0 * DAY)
     work(played, [0], begin=0.0)
     for day in range(5):
-        work(played, range(1, 6), begin=day * DAY + HOUR, seconds=120.0)
+        work(played, range(1, 6), begin=day * DAY + HOUR, seconds=180.0)  # so long that each night is a gap in its pace
     assert bool(played.events_of(THE_LEARNER, Pooled)) == has_defence
 
 

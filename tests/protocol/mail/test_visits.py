@@ -12,6 +12,7 @@ from p2p_labeldp.protocol.learner import silence
 from p2p_labeldp.protocol.learner.agreement import mail_pool
 from p2p_labeldp.protocol.messages import Mail, Post
 from p2p_labeldp.protocol.peer.checks.policy import Policy
+from p2p_labeldp.protocol.peer.rules.pool_rule import PoolRule
 from p2p_labeldp.protocol.stored_events import Certified, Posted, TookPool
 from p2p_labeldp.runtime.address import NOWHERE
 
@@ -123,7 +124,9 @@ def test_a_visit_ends_only_when_the_learner_has_answers_reach_and_endorsement():
     assert len(played.reports) == 8
 
 
-def test_a_visit_that_breaks_off_does_not_shrink_the_reach_that_the_learner_has():
+def test_a_visit_that_breaks_off_does_not_shrink_the_reach_that_the_learner_has(monkeypatch):
+    monkeypatch.setattr(PoolRule, "_store_claim", lambda *_: None)  # the protocol allows such an outbound-only peer
+
     def drop_mail_for_peer_0(_sender, to, message):
         return None if to == 0 and isinstance(message, Mail) else message
 

@@ -51,7 +51,7 @@ class Conduct:
 
     Args:
         called: Members that it called between its last start and taking its pool.
-        reached: Members whose answers were delivered to it in the same time.
+        reached: Members whose answers were delivered to it in the same time, or before it last stored a claim.
         answered: (caller, digest of the roster that the call named) of every call that it answered.
         votes: Signed votes that it sent.
         certificates: Lists of votes, offered as quorum certificates, that were delivered to it before its report.
