@@ -136,10 +136,10 @@ class Simulated(Tabular, ResultWithModel):
             ConfigurationError: As for ``predict``, or the chosen model gives no probabilities. It is also raised if the
                 classes are not sorted; use ``as_classifier()`` then.
         """
-        if self._has_sorted_classes() or not self._is_older_than_the_refusal():
-            self._refuse_unsorted_scores(self.classes_)
-        else:  # migration: the pickle keeps the scores that its release gave to every caller
+        if self._keeps_unsorted_scores():  # migration: an earlier version has pickled it, and gave these columns
             warn_caller([f"classes: {about_unsorted(self.classes_)}"], UserWarning)
+        else:
+            self._refuse_unsorted_scores(self.classes_)
         model = self._require_model()
         if not hasattr(model, "predict_proba"):
             raise ConfigurationError(
@@ -188,9 +188,12 @@ class Simulated(Tabular, ResultWithModel):
             return is_sorted(self.classes_)
         return is_sorted(self._values_of_y) and (not self._asks_for_texts or is_sorted(self.classes_))
 
-    def _is_older_than_the_refusal(self) -> bool:
+    def _keeps_unsorted_scores(self) -> bool:
+        """Whether it is an old result with a chosen order. Nobody chose that of texts that were sorted as numbers."""
+        if self._has_sorted_classes() or is_sorted(class_values.as_pandas_reads(self.label_space.classes)):
+            return False
         major, minor = self.result.versions["p2p_labeldp"].split(".")[:2]
-        return (int(major), int(minor)) < (0, 16)
+        return (int(major), int(minor)) < (0, 17)
 
     def _has_type_of_y(self) -> bool:
         return self._values_of_y is None or self._asks_for_texts or self.classes_.tolist() == self._values_of_y.tolist()
