@@ -7,6 +7,7 @@ import re
 import signal
 import subprocess
 from contextlib import closing
+from functools import partial
 
 import pytest
 from support.commands import unhurried
@@ -211,7 +212,9 @@ def test_in_compose_such_a_shard_gives_docker_no_reason_to_restart_it(shard_that
     assert "no peer has reported" in capsys.readouterr().err
 
 
-def test_garbage_is_collected_rarely_while_the_peers_run(tmp_path, monkeypatch):
+def test_garbage_is_collected_rarely_while_the_peers_run(tmp_path, monkeypatch, request):
+    request.addfinalizer(partial(gc.set_threshold, *gc.get_threshold()))
+    gc.set_threshold(700)  # the tests' own threshold is above that of a shard, which would keep it
     thresholds, usual = [], gc.get_threshold()
     monkeypatch.setattr("p2p_labeldp.cli.shard.take_part", lambda *_, **__: thresholds.append(gc.get_threshold()[0]))
     file = tmp_path / "shard.json"

@@ -70,7 +70,7 @@ def lose_marker(party):
     Path(party, "used").mkdir()
 
 
-def run(check):
+def run(check, **options):
     def filled_in(text):
         return Template(text).substitute(COMPOSE_PROJECT_NAME="project")
 
@@ -78,7 +78,7 @@ def run(check):
     environment["GUARDS_FOLDER"] = str(GUARDS)
     GUARDS.mkdir(exist_ok=True)
     command = list(map(filled_in, check["entrypoint"]))
-    return subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
+    return subprocess.run(command, capture_output=True, text=True, check=False, env=environment, **options)
 
 
 def compose_commands(text):
@@ -111,6 +111,21 @@ def test_the_check_passes_until_a_used_volume_is_lost(start, check, lost, named)
     assert key_state.SECOND_ROUND in words_of(refusal.stderr)
     assert ("cp" in refusal.stderr.split()) == ("learner" not in lost)  # the result is in the learner's volume
     assert guard_locks.is_unguarded(GUARDS) == ("--no-deps" in refusal.stderr.split())  # which starts no guard
+
+
+@needs_shell
+def test_the_check_does_not_call_a_volume_gone_that_is_closed_to_it(start, check):
+    for party in PARTIES:
+        start(party)
+    GUARDS.mkdir()
+    for folder in (Path(), GUARDS):
+        folder.chmod(0o777)
+    Path("peers-1/state").chmod(0)
+    try:
+        checked = run(check, user=65533 if os.geteuid() == 0 else None)  # root could enter it all the same
+    finally:
+        Path("peers-1/state").chmod(0o700)
+    assert (checked.returncode, checked.stderr) == (0, "")
 
 
 @needs_shell

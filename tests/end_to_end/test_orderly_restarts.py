@@ -46,8 +46,9 @@ def test_sigusr1_after_the_roster_leaves_for_good_and_says_so(run):
     _, *peers = run.until_it_waits()
     for peer in peers:
         status, out = stop(peer, signal.SIGUSR1)
-        assert (status, json.loads(out)["outcome"]) == (0 if peer is peers[1] else 143, "abstained")
-        assert "round for good" in peer.said().splitlines()[-1]
+        is_shard = peer is peers[1]  # its last line says that no peer has reported
+        assert (status, json.loads(out)["outcome"]) == (4 if is_shard else 143, "abstained")
+        assert "round for good" in peer.said().splitlines()[-2 if is_shard else -1]
 
 
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts"])
