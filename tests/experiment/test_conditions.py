@@ -212,16 +212,9 @@ def test_simulate_takes_conditions_for_a_users_arrays():
 @pytest.mark.parametrize(
     ("given", "said"),
     [
-        ({"loss": 0.1}, "conditions.loss: .*message_loss"),
         ({"leaving": 1}, "conditions.leaving: 1.0 given"),
         ({"delay": "long"}, "conditions.delay: 'long' given"),
-        ({"drop_prob": 0.1}, r"did you mean conditions.message_loss\? It is the share"),
-        ({"dropout": 0.1}, r"did you mean conditions.leaving\? It is the share"),
-        ({"latency_ms": 200}, r"did you mean conditions.delay\? It is .* in seconds"),
-        (
-            {"burst": 1},
-            r"no such key; the keys are message_loss \(probability\), delay \(seconds\), .* region_delay \(seconds\)",
-        ),
+        ({"latency_ms": 200}, "no such key; the mean delay .* can be set only with engine='virtual'"),
         ({"delay": 200}, r"conditions.delay: 200.0 given; .* at most 10 \(seconds\)"),
         ({"outage_share": 20}, r"conditions.outage_share: 20.0 given; .* below 1 \(share of the time\)"),
         ({"regions": 2.5}, "conditions.regions: 2.5 given; it must be a whole number"),
@@ -234,6 +227,24 @@ def test_simulate_takes_conditions_for_a_users_arrays():
 def test_simulate_names_a_wrong_condition(given, said):
     with pytest.raises(ConfigurationError, match=said):
         p2p_labeldp.simulate(data="iris", engine="population", conditions=given)
+
+
+@pytest.mark.parametrize(
+    ("given", "said"),
+    [
+        ({"loss": 0.1}, "conditions.loss: .*message_loss"),
+        ({"drop_prob": 0.1}, r"did you mean conditions.message_loss\? It is the share"),
+        ({"dropout": 0.1}, r"did you mean conditions.leaving\? It is the share"),
+        ({"latency_ms": 200}, r"did you mean conditions.delay\? It is .* in seconds"),
+        (
+            {"burst": 1},
+            r"no such key; the keys are message_loss \(probability\), delay \(seconds\), .* region_delay \(seconds\)",
+        ),
+    ],
+)
+def test_simulate_says_what_an_unknown_condition_can_mean(given, said):
+    with pytest.raises(ConfigurationError, match=said):
+        p2p_labeldp.simulate(data="iris", conditions=given)
 
 
 @pytest.mark.slow
