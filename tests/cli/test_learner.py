@@ -161,12 +161,13 @@ def test_finished_round_keeps_the_clusters_that_an_earlier_version_suggested(mon
 
 
 def test_result_of_an_earlier_round_does_not_erase_the_unfinished_one(monkeypatch):
+    named = [*TABLE, "--set=exchange.question=exam"]
     with monkeypatch.context() as patch:
         end_at_once(patch)
-        assert learner(*TABLE, *KEPT) == NO_REPORT
+        assert learner(*named, *KEPT) == NO_REPORT
     terminate_when_open(monkeypatch)
-    assert learner(*TABLE, "--key", "k") == 143
-    assert learner(*TABLE, *KEPT) == 2
+    assert learner(*named, "--key", "k") == 143
+    assert learner(*named, *KEPT) == 2
     assert round_in_state() is not None
 
 

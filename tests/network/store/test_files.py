@@ -107,7 +107,7 @@ def other_peer(path):
     [
         (garbage, "is not a state file"),
         (other_program, "is a database of another program; choose another file"),
-        (newer, "has version 99; this program reads versions up to 6"),
+        (newer, "has version 99; this program reads versions up to 7"),
         (other_peer, f"is the state file of peer {OTHER[:16]}"),
         (Path.mkdir, "can't be opened"),
     ],
