@@ -7,6 +7,9 @@ and real connections. A plan, drawn before the round, says which process is kill
 its n-th event is on disk. It is then started again by the same command. All stored events and all label requests are
 recorded, and nothing may have happened twice after the round. The processes are forked from one that has imported
 everything, so a restart takes milliseconds.
+
+By default a round has fixed deadlines, so a peer that is away at the wrong moment can miss it. With ``--patient`` it
+has a quorum and a grace period, as a real round has by default, and then every peer must report.
 """
 
 import argparse
@@ -55,6 +58,7 @@ from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 PEERS, LEARNER = 7, 7  # the learner's index among the parties
 DEADLINES = Deadlines(join=6.0, exchange=12.0, closing=15.0, report=18.0)
 PATIENCE_SECONDS = 8.0  # after the last deadline
+GRACE_SECONDS = 120  # of a patient round
 POLL_SECONDS = 0.005
 LONGEST_POLL_SECONDS = 0.1  # a longer one counts as this long, because the parties have probably not run either
 KILLS_A_ROUND = 6
@@ -104,14 +108,15 @@ class Round:
         forgetful: Classes of events that are silently not stored, as a control.
         pace: Factor for the lengths of the phases, for a busy computer.
         early: Whether phases end when all peers are done.
+        patient: Whether the round has a grace period, so that all peers must report.
     """
 
     def __init__(
-        self, directory: Path, kills: list[Kill], forgetful: tuple[str, ...], pace: float, early: bool
+        self, directory: Path, kills: list[Kill], forgetful: tuple[str, ...], pace: float, early: bool, patient: bool
     ) -> None:
-        self._early = early
+        self._early, self._grace = early, GRACE_SECONDS * patient
         self._directory, self._forgetful, self._pace = directory, forgetful, pace
-        self._give_up = pace * DEADLINES.report + PATIENCE_SECONDS
+        self._give_up = pace * DEADLINES.report + self._grace + PATIENCE_SECONDS
         self._at_facts = {i: [k for k in kills if k.victim == i and k.event] for i in range(PEERS + 1)}
         self._at_instants = sorted((k for k in kills if k.at is not None), key=lambda k: k.at or 0.0)
         self._running: dict[int, int] = {}  # pid -> party
@@ -270,7 +275,8 @@ class Round:
             gossip_period=0.25,
             study=False,
             quorum=PEERS if self._early else 0,
-        ).slowed(self._pace)
+        )
+        parameters = parameters.slowed(self._pace).with_grace_period(self._grace, keep_join=False)
         key = self._directory / f"{LEARNER}.key"
         disk = key_state.open_beside(key, peer_id=self._ids[LEARNER])
         keys = Keys(Secret(keys_of(str(key))[0]).identity())
@@ -331,6 +337,8 @@ class Round:
             reports = {report.peer: report.label for report in collected.reports}
             self.outcome.reports = len(reports)
             found += violations(events, reports=reports)
+        if self._grace and self.outcome.reports < PEERS:
+            found.append(f"only {self.outcome.reports} of {PEERS} peers reported")
         pools = Counter(event.peer for event in events if isinstance(event, TookPool))
         found += [f"{who} took {count} pools" for who, count in pools.items() if count > 1]
         for party in range(PEERS):
@@ -370,6 +378,7 @@ def soak(
     forgetful: tuple[str, ...],
     say: Callable[[str], None],
     early: bool,
+    patient: bool,
 ) -> Outcome:
     """Runs rounds until ``kills`` processes were killed, some at events and some at instants.
 
@@ -380,7 +389,7 @@ def soak(
         if total.kills >= kills and 0 < total.at_facts < total.kills:
             break
         with tempfile.TemporaryDirectory() as directory:
-            done = Round(Path(directory), drawn, forgetful, pace, early).play()
+            done = Round(Path(directory), drawn, forgetful, pace, early, patient).play()
         total.kills += done.kills
         total.at_facts += done.at_facts
         total.reports += done.reports
@@ -411,7 +420,9 @@ def main() -> int:
     )
     parser.add_argument("--json", action="store_true", help="Print the summary as one JSON object.")
     parser.add_argument("--early-endings", action="store_true", help="End each phase when all peers are done.")
+    parser.add_argument("--patient", action="store_true", help="The same with a grace period; all peers must report.")
     given = parser.parse_args()
+    early = given.early_endings or given.patient
 
     def say(line: str) -> None:
         if not given.json:
@@ -419,13 +430,14 @@ def main() -> int:
 
     _warm_up()
     rng = random.Random(given.seed)
-    length = given.pace * (EARLY_SHARE if given.early_endings else 1.0)
+    length = given.pace * (EARLY_SHARE if early else 1.0)
     plans = [plan(rng, length) for _ in range(10 + given.kills)]  # all drawn before the first round
     if given.kill:
         asked = [(*text.split(":"), "")[:3] for text in given.kill]
         plans = [[Kill(int(victim), None, int(event), 0.3, kind) for victim, event, kind in asked]]
+    forgetful = tuple(given.forget)
     total = soak(
-        plans, kills=given.kills, pace=given.pace, forgetful=tuple(given.forget), say=say, early=given.early_endings
+        plans, kills=given.kills, pace=given.pace, forgetful=forgetful, say=say, early=early, patient=given.patient
     )
     summary = {
         "seed": given.seed,
