@@ -76,8 +76,9 @@ coverage: install  ## lines and branches that the tests miss: build/coverage/ind
 	$(TESTING) $(BIN)/coverage run -m pytest $(or $(TESTS),$(WORKERS)); status=$$?; \
 		$(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
 
-soak: install  ## kills real peers and learners 200 times during rounds; about 15 minutes
+soak: install  ## kills real peers and learners 200 times in rounds with fixed deadlines, and 200 times with a grace period; about 15 minutes
 	PYTHONPATH=tests $(BIN)/python -m support.soak.killing --kills 200
+	PYTHONPATH=tests $(BIN)/python -m support.soak.killing --kills 200 --patient --pace 1.5
 
 soak-sites: install  ## 100 studies of twenty sites in network namespaces, with random faults; needs root and hours
 	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m support.soak.twenty_sites --studies 100 --faults 2 --least 15 --phase 6
