@@ -59,7 +59,10 @@ WITHOUT_QUORUM = {
 WITHOUT_GRACE = {
     f"{rule}, no grace period": partial(LabelRound, parameters(0, **changes)) for rule, changes in RULES.items()
 }
-ROUNDS = USUAL_ROUNDS | WITHOUT_QUORUM | WITHOUT_GRACE
+FIXED_TIMES = {
+    f"{rule}, fixed times": partial(LabelRound, parameters(0, quorum=0, **changes)) for rule, changes in RULES.items()
+}
+ROUNDS = USUAL_ROUNDS | WITHOUT_QUORUM | WITHOUT_GRACE | FIXED_TIMES
 
 
 def of_all(learner, *peers):
@@ -122,7 +125,7 @@ def test_a_restart_after_each_kind_of_write_costs_no_report(round_name, restart)
 SWEEPS = [
     *((name, restart) for name in USUAL_ROUNDS for restart in RESTARTS),
     *((name, restart) for name in WITHOUT_QUORUM for restart in ("one, slowly", "all", "reboot")),
-    *((name, restart) for name in WITHOUT_GRACE for restart in ("one", "all", "all peers")),
+    *((name, restart) for name in WITHOUT_GRACE | FIXED_TIMES for restart in ("one", "all", "all peers")),
 ]
 USUAL_SWEEPS = [
     *((name, restart) for name in USUAL_ROUNDS for restart in ("one, slowly", "reboot")),
@@ -130,6 +133,7 @@ USUAL_SWEEPS = [
     ("curious, no quorum", "reboot"),
     ("malicious, no grace period", "all"),
     ("curious, no grace period", "all peers"),
+    ("malicious, fixed times", "all peers"),
 ]
 
 

@@ -1,8 +1,8 @@
 """Crash recovery: rebuilds the last round of a peer from its log, so that the peer can resume it.
 
     time of the crash                       what the peer does after its restart
-    up to half a gossip period before       It joins again with the same record. It abstains if there is too little time
-    the join deadline                       left to find its cluster.
+    up to half a gossip period before       It joins again with the same record. The records of its cluster also come
+    the join deadline                       with the roster.
     later, without an accepted roster       It requests the roster again, which must list all members that it knew.
     with a roster, without a pool           It keeps the answers of which it has told the learner, and repeats its
                                             calls with the same selection. Against a curious learner, it calls all

@@ -125,9 +125,7 @@ class Resumption:
 
     def _join_again(self, now: float) -> None:
         peer = self._peer
-        missed_gossip = self.past.gathered is None and now > self._context.opened.manifest.newcomers_until
-        is_too_late = now >= self._joining.phase.roster_deadline or (missed_gossip and not peer.has_grace_period)
-        if not is_too_late:
+        if now < self._joining.phase.roster_deadline:  # the roster may list it, even if it has missed the gossip
             self._joining.begin(now, self.past)
         elif self.past.unfinished:
             peer.end(Outcome.ABSTAINED, Reason.CRASHED, now)
