@@ -104,6 +104,10 @@ def test_a_model_never_changes_its_columns_in_silence(name):
         classifier = model.as_classifier()
         columns = [list(map(str, classes)).index(str(label)) for label in classifier.classes_]
         assert classifier.predict_proba(rows) == pytest.approx(scores[:, columns], abs=1e-5)
+    if name in ("simulate-unsorted", "open_round"):  # rounds of labels, with an order that the user chose
+        with pytest.warns(UserWarning, match=r"not sorted.*as_classifier\(\)"):
+            assert model.predict_proba(rows) == pytest.approx(scores, abs=1e-5)
+        return
     try:
         assert model.predict_proba(rows) == pytest.approx(scores, abs=1e-5)
     except ConfigurationError as refusal:
