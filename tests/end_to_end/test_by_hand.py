@@ -293,6 +293,7 @@ def test_three_peers_add_up_masked_counts_and_their_labels_are_spent(tmp_path, c
     own = [("--key", f"{i}.key", "--listen", f"127.0.0.1:{port}", "--json") for i, port in enumerate(ports)]
     steps = [f"--set=exchange.deadlines.{name}=200" for name in ("exchange", "report")]
     serving = ("learner", "by-hand", *own[3], "--set=mechanism.kind=masked_counts", *unhurried.SETTINGS, *steps)
+    serving += ("--set=exchange.question=diagnosis",)  # its key serves a second round
     known = (
         "--classes",
         CLASSES,
