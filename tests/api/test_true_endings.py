@@ -10,6 +10,7 @@ from unittest import mock
 import msgspec
 import pytest
 from support.network import own_clock
+from support.network.learner_keys import forget_question
 
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.errors import ConfigurationError
@@ -172,6 +173,7 @@ async def test_a_stored_outcome_is_repeated_only_for_its_own_round(has_id, monke
     async with learner() as first:
         await visits(first, 6)
     for key in ("other.key", "learner.key"):
+        forget_question(key)
         async with learner(key) as second:
             assert (await visit(second)).reason == "label_spent"
         again = await visit(second, another_roster=True)  # now it is down

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from support import public_names
 from support.inputs import limit_cases
+from support.network.learner_keys import forget_question
 
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
@@ -74,6 +75,7 @@ def learner(question=None):
     settings = SETTINGS | {"policy.enrolment_key": id_of("office")}
     settings |= {"exchange.question": question} if question else {}
     given = {"listen": "127.0.0.1:0", "settings": settings, "key": "learner.key" if question else None}
+    forget_question(given["key"])  # so that the peer has to tell the questions apart
     return open_round([[0, 1], [2, 4]], classes=CLASSES, epsilon=2.0, peers=2, **given)
 
 
