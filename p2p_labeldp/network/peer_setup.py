@@ -85,7 +85,7 @@ class PeerSetup(PeerSettings):
             policy = replace(policy, trust_learner=True)
         ledger = Ledger() if self.store is None else self.store.ledger()
         if (past := self._unfinished_round()) is not None:
-            # The flip is stored at the first call, so it would show whether a member has selected this peer.
+            # After a restart it sends the limits with which it joined, whatever it has released since.
             ledger = ledger.before(past.joined.round_id)
         return sent_limits.derive_from_policy(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
 
