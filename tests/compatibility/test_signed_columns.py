@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 from support.commands.ended_learner import NO_REPORT, end_at_once
 from support.network.free_ports import free_ports
+from support.network.learner_keys import forget_question
 
 from p2p_labeldp import open_round
 from p2p_labeldp.cli import main
@@ -104,6 +105,7 @@ def test_the_result_keeps_the_columns_but_the_next_round_does_not(learner, monke
         patch.setattr(signal, "raise_signal", lambda _: None)
         assert learner(*COMMANDS[name], "--out=out")[0] == NO_REPORT
     assert "the round is over" in learner(*COMMANDS[name], "--out=out")[1]
+    forget_question("learner.key")
     status, messages = learner(*COMMANDS[name])
     assert KEPT not in messages
     assert (status == STOPPED) if name == "names" else ("6 - No opinion" in messages)
