@@ -124,5 +124,5 @@ def test_with_peers_that_leave_epsilon_is_that_of_the_pool(engine):
 
 
 def test_peers_cannot_leave_another_mechanism():
-    with pytest.raises(ConfigurationError, match=r"conditions\.leaving: 0.2 given, but only built-in resampling"):
+    with pytest.raises(ConfigurationError, match=r"conditions\.leaving: 0.2 given, .* needs mechanism.kind resampling"):
         p2p_labeldp.measure(mechanism="uniform_rr", settings={"conditions.leaving": 0.2})
