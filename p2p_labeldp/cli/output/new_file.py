@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from p2p_labeldp.cli.output import streams
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.user_io import durable_files, user_paths
 
@@ -43,10 +44,8 @@ INVITATION = NewFileKind("an invitation", ".invite")
 def warn_about_secrets(path: str) -> None:
     """Says on Windows, which ignores the permissions of a new file, where secrets belong."""
     if sys.platform == "win32":
-        from p2p_labeldp.reports.terminal import layout
-
         readers = f"on Windows, everyone who can read its folder can read {path!r}"
-        layout.say(f"warning: {readers}; keep keys and state files in your user profile")
+        streams.say(f"warning: {readers}; keep keys and state files in your user profile")
 
 
 def mode_of_copy(source: str, file: str) -> int:

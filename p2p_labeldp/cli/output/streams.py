@@ -74,6 +74,13 @@ def guarded(*, until_exit: bool) -> Iterator[None]:
             sys.stderr = stderr
 
 
+def say(line: str) -> None:
+    """Like ``layout.say``, for the modules that ``--help`` and a peer load. These start without that one."""
+    from p2p_labeldp.reports.terminal import layout
+
+    layout.say(line)
+
+
 def _occupy_closed_descriptors() -> None:
     """Opens the null device for a stream that the shell has closed, as with ``2>&-``.
 
