@@ -139,16 +139,11 @@ def audit(
 
 
 def audit_of_rounds(
-    rounds: Rounds,
-    *,
-    flip_probability: float,
-    delta: float | None = None,
-    confidence: float = CONFIDENCE,
-    ones: int = 0,
+    rounds: Rounds, *, flip_probability: float, delta: float | None = None, confidence: float = CONFIDENCE
 ) -> Audit:
     """Audits rounds that were run before, if their true labels are known. The events of any engine contain such rounds.
 
-    The bound uses the rounds in which ``ones`` or ``ones`` + 1 members have label 1 and all members reported. The
+    The bound uses the rounds in which no member or one member has label 1, and all members reported. The
     threshold that separates the two data sets is chosen from the number of these rounds, not from the reports. The
     tests of the distribution use all rounds.
 
@@ -156,7 +151,6 @@ def audit_of_rounds(
         ConfigurationError: One of the two data sets has no complete round.
     """
     size = rounds.cluster_size
-    check_integer(ones, "ones", least=0, most=size - 1)
     delta = default_delta(size) if delta is None else ranges.delta(delta)
     if rounds.labels is None or rounds.reports is None:
         raise ConfigurationError(
@@ -167,7 +161,7 @@ def audit_of_rounds(
     true_ones = np.count_nonzero(rounds.labels == 1, axis=1)
     reported = np.count_nonzero(rounds.reports == 1, axis=1)
     samples = []
-    for k in (ones, ones + 1):
+    for k in (0, 1):
         counts = reported[complete & (true_ones == k)]
         if not counts.size:
             raise ConfigurationError(
@@ -180,7 +174,6 @@ def audit_of_rounds(
         trials=min(sample.counts.size for sample in samples),
         delta=delta,
         alpha=union_bound_alpha(confidence),
-        ones=ones,
     )
     return Audit(
         bound=lower_bound(tally(event, *samples), delta=delta, confidence=confidence),

@@ -122,8 +122,6 @@ def best_event(
     alpha: float,
     ones: int = 0,
     direction: Direction | None = None,
-    classes: int = 2,
-    reports: int | None = None,
 ) -> TailEvent:
     """Returns the tail event with the largest expected bound on epsilon for ``trials`` rounds of each neighbour.
 
@@ -133,15 +131,12 @@ def best_event(
         ones: Number of members with label 1 in the first data set; its neighbour has one more. The privacy loss is
             largest at or next to 0, or by symmetry at s - 1.
         direction: Direction of the event. Default: the one with the larger expected bound, chosen before the data.
-        reports: Number of reports in a round. Default: s.
     """
     check_integer(trials, "trials", least=1)
     ranges.delta(delta)
     check_integer(ones, "ones", least=0, most=cluster_size - 1)
     low, high = (
-        ones_distribution(
-            cluster_size=cluster_size, ones=k, flip_probability=flip_probability, reports=reports, classes=classes
-        )
+        ones_distribution(cluster_size=cluster_size, ones=k, flip_probability=flip_probability)
         for k in (ones, ones + 1)
     )
     return best_tail(low, high, trials=trials, delta=delta, alpha=alpha, ones=ones, direction=direction)

@@ -65,15 +65,3 @@ def flat(tree: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
             yield from flat(value, dotted(path, name))
         else:
             yield dotted(path, name), value
-
-
-def nested(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the sections that have these values by their dotted names."""
-    tree: dict[str, Any] = {}
-    for key, value in values.items():
-        *sections, name = key.split(".")
-        table = tree
-        for section in sections:
-            table = table.setdefault(section, {})
-        table[name] = value
-    return tree
