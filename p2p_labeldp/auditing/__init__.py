@@ -34,20 +34,8 @@ classes            K, the number of classes
 delta, confidence  of the bound on epsilon, or of its interval. Where delta is optional and None, it is 1/s^2
 """
 
-from p2p_labeldp.auditing.audit import Audit
-from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict
-from p2p_labeldp.auditing.lower_bound import LowerBound
 from p2p_labeldp.auditing.mechanism import AuditedMechanism
-from p2p_labeldp.auditing.observations import OnesSample, Rounds
+from p2p_labeldp.auditing.observations import Rounds
 from p2p_labeldp.auditing.transcripts import rounds_of_events
 
-__all__ = [
-    "Audit",
-    "Conformance",
-    "ConformanceVerdict",
-    "LowerBound",
-    "AuditedMechanism",
-    "OnesSample",
-    "Rounds",
-    "rounds_of_events",
-]
+__all__ = ["AuditedMechanism", "Rounds", "rounds_of_events"]

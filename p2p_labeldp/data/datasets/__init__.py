@@ -11,7 +11,7 @@ The classes of each data set are hard-coded. Reading them from the labels would 
 scikit-learn is imported inside functions, because the import takes a second and peers do not need it.
 """
 
-from p2p_labeldp.data.datasets.images import Images, read_images
-from p2p_labeldp.data.datasets.split import SYNTHETIC_PEERS, Split, known, label_space_of, load
+from p2p_labeldp.data.datasets.images import read_images
+from p2p_labeldp.data.datasets.split import Split, known, label_space_of, load
 
-__all__ = ["SYNTHETIC_PEERS", "Images", "Split", "known", "label_space_of", "load", "read_images"]
+__all__ = ["Split", "known", "label_space_of", "load", "read_images"]

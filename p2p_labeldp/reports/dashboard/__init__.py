@@ -7,7 +7,7 @@
 - ``server``: sends the page, and its changes as server-sent events
 """
 
-from p2p_labeldp.reports.dashboard.board import Board, RoundSecrecy
+from p2p_labeldp.reports.dashboard.board import RoundSecrecy
 from p2p_labeldp.reports.dashboard.server import Dashboard, serving
 
-__all__ = ["Board", "Dashboard", "RoundSecrecy", "serving"]
+__all__ = ["Dashboard", "RoundSecrecy", "serving"]
