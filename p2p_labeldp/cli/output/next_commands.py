@@ -1,20 +1,22 @@
 """The commands that a user may want after a round, written so that a shell runs them as printed."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import shutil
 import sys
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
-from p2p_labeldp.config import size_sweep
+from msgspec.structs import replace
+
+from p2p_labeldp.config import Config, size_sweep
+from p2p_labeldp.config.changes import as_options, parsed
+from p2p_labeldp.config.origins import DEFAULTS
+from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.config.sources import known
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.reports.terminal import layout
-
-if TYPE_CHECKING:
-    from p2p_labeldp.config import Config
 
 _PROGRAM = "p2p-labeldp"
 _OTHER_PROGRAMS = ("docker", "kubectl", "rm", "del")
@@ -96,12 +98,6 @@ def with_configuration(
     The measurement always has a fixed flip probability, because epsilon falls with the cluster size only then. It is
     that of the user's configuration if they wrote or changed one, and otherwise the quick one.
     """
-    from p2p_labeldp.config.changes import as_options, parsed
-    from p2p_labeldp.config.origins import DEFAULTS
-    from p2p_labeldp.config.scopes import SCOPES
-    from p2p_labeldp.config.sources import known
-    from p2p_labeldp.config.uses import Use
-
     config = config or DEFAULTS
 
     def chosen(use: Use, settings: Sequence[str], config: Config) -> list[str]:
@@ -141,8 +137,6 @@ def with_configuration(
 
 
 def _with_any_flip(config: Config) -> Config:
-    from msgspec.structs import replace
-
     return replace(config, mechanism=replace(config.mechanism, flip_probability=0.1, target_epsilon=None))
 
 
