@@ -24,20 +24,24 @@ class PoolWitness:
         self._cast = cast
         self._name_of = name_of
         self._with_pool: set[bytes] = set()
-        self._stored_answers: dict[bytes, set[Name]] = defaultdict(set)
+        self._stored: dict[bytes, tuple[set[Name], set[Name]]] = {}  # whom a peer had called and reached at a claim
+        self._resumed: set[bytes] = set()  # peers that only repeat the calls of a stored claim
 
     def _of(self, party: bytes) -> Conduct:
         return self.conduct[self._name_of(party)]
 
     def started(self, peer: bytes) -> None:
-        """Notes a start of a peer. Unless it has a pool, it calls again, and has only the answers that it stored."""
+        """Notes a start of a peer. Unless it has a pool, only the calls and answers of a stored claim still count."""
         if peer not in self._with_pool:
-            self._of(peer).called.clear()
-            self._of(peer).reached.intersection_update(self._stored_answers[peer])
+            called, reached = self._stored.get(peer, (set(), set()))
+            self._of(peer).called = set(called)
+            self._of(peer).reached = set(reached)
+            if peer in self._stored:
+                self._resumed.add(peer)
 
     def stored_claim(self, peer: bytes) -> None:
-        """Notes that a peer has stored the answers that were delivered to it so far."""
-        self._stored_answers[peer] = set(self._of(peer).reached)
+        """Notes that a peer has stored the outcome of its calls so far."""
+        self._stored[peer] = set(self._of(peer).called), set(self._of(peer).reached)
 
     def took_pool(self, peer: bytes) -> None:
         """Notes that a peer has stored its pool. Later answers do not count."""
@@ -45,7 +49,7 @@ class PoolWitness:
 
     def sent(self, party: bytes, to: bytes, message: AnyMessage) -> None:
         """Notes a request, whether it arrives or not."""
-        if isinstance(message, Call) and party not in self._with_pool:
+        if isinstance(message, Call) and party not in self._with_pool and party not in self._resumed:
             self._of(party).called.add(self._name_of(to))
         elif isinstance(message, GetPool) and message.endorsement:
             self._of(party).votes.add(self._vote(message.endorsement))

@@ -50,8 +50,8 @@ class Conduct:
     """What one peer sent and was sent in a round.
 
     Args:
-        called: Members that it called between its last start and taking its pool.
-        reached: Members whose answers were delivered to it in the same time, or before it last stored a claim.
+        called: Members that it called between its last start and taking its pool, or else before its stored claim.
+        reached: Members whose answers were delivered to it since that start, or before its stored claim.
         answered: (caller, digest of the roster that the call named) of every call that it answered.
         votes: Signed votes that it sent.
         certificates: Lists of votes, offered as quorum certificates, that were delivered to it before its report.
