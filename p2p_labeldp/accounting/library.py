@@ -13,6 +13,9 @@ from importlib import invalidate_caches
 from importlib.util import find_spec
 
 MODULE = "dp_accounting"
+_PACKAGES = "absl-py dp-accounting==0.6.0"
+_WITH_PIP = "`{python} -m pip install --no-deps {packages}`"
+_WITH_UV = "`uv pip install --python {python} --no-deps {packages}`"  # an environment of uv has no pip
 
 
 def about_missing() -> str:
@@ -20,12 +23,8 @@ def about_missing() -> str:
     python = shlex.quote(sys.executable)
     if sys.platform == "win32":
         python = f'"{sys.executable}"' if " " in sys.executable else sys.executable
-    has_pip = find_spec("pip") is not None  # an environment of uv has none
-    install = f"{python} -m pip install" if has_pip else f"uv pip install --python {python}"
-    return (
-        "private updates and totals of several releases need the package dp-accounting; install it with"
-        f" `{install} --no-deps absl-py dp-accounting==0.6.0`"
-    )
+    command = (_WITH_PIP if find_spec("pip") else _WITH_UV).format(python=python, packages=_PACKAGES)
+    return f"private updates and totals of several releases need the package dp-accounting; install it with {command}"
 
 
 def is_installed() -> bool:

@@ -13,6 +13,15 @@ _LEFT_FREE = (
 )
 
 
+def status_of(ended: Ended, *, spent: bool) -> Exit:
+    """Returns the exit status of a peer that has finished by itself."""
+    if ended.outcome is Outcome.REPORTED:
+        return Exit.REPORTED
+    if ended.reason in (Reason.POLICY, Reason.LABEL_SPENT):
+        return Exit.REFUSED
+    return Exit.SPENT if spent else Exit.FREE
+
+
 def of(
     ended: Ended | None,
     *,
@@ -39,8 +48,7 @@ def of(
         return Exit.STOPPED, f"stopped by a signal: this peer has left its round for good. {label}"
     if stopped or ended is None:
         return Exit.STOPPED, f"stopped by a signal. {label if spent else _LEFT_FREE}"
-    status = Exit.SPENT if spent else Exit.FREE
-    if ended.reason in (Reason.POLICY, Reason.LABEL_SPENT):
-        status = Exit.REFUSED
-        label = label if spent else "Label free"  # the same command would refuse again
+    status = status_of(ended, spent=spent)
+    if status is Exit.REFUSED and not spent:
+        label = "Label free"  # the same command would refuse again
     return status, printable(f"{earlier}no report: {explain_outcome(ended, objection, explained)}. {label}")
