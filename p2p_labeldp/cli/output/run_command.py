@@ -28,8 +28,9 @@ def settings(source: data_source.Subject, config: Config, *, engine: str, withou
     use = Use("run", engine=engine)
     used = []
     for setting in _for_private_run(source):
-        key = parsed(setting).key
-        if not key.startswith(without) and SCOPES[key].includes(config, use):
+        key, value, *_ = parsed(setting)
+        takes_back = value is None and source.resolved.source.get(key) is not None  # a value of their file
+        if not key.startswith(without) and (takes_back or SCOPES[key].includes(config, use)):
             used.append(setting)
     for key, scope in SCOPES.items():
         is_in_file = source.resolved.source.get(key) not in (None, default_of(key))
