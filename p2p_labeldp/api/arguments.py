@@ -12,8 +12,8 @@ from p2p_labeldp import config
 from p2p_labeldp.common_settings import EPSILON, LOSS, PEERS, SETTINGS
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.fields import dotted, fields
-from p2p_labeldp.config.offers import KeyOffers
 from p2p_labeldp.config.origins import KEYS
+from p2p_labeldp.config.wrong_calls import offers_of
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, reworded, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
 from p2p_labeldp.user_io.remedies import for_python
@@ -138,7 +138,7 @@ def knows_keys[**P, T](function: Callable[P, T]) -> Callable[P, T]:
 def _keys_of(function: Callable[..., Any]) -> KeysOfCall | None:
     """Returns what finds the keys for the hint at an unknown argument; None if the function has no configuration."""
     entry = ENTRY_POINTS.get(_JOBS.get(function.__name__, function.__name__))
-    return None if entry is None else lambda arguments: KeyOffers.of(entry, arguments)
+    return None if entry is None else lambda arguments: offers_of(entry, arguments)
 
 
 def _as_called(field: str, kwargs: Mapping[str, Any]) -> str:

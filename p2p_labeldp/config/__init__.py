@@ -19,6 +19,7 @@ parameter would be ignored.
 - ``saved_sweeps``: the files of a sweep or a measurement, by which other commands recognise its directory
 - ``key_checks``: refuses an unknown key or a wrong value, and says what a user can have meant
 - ``offers``: the keys that such a hint may offer in one call
+- ``wrong_calls``: reads the settings of a call with an unknown option or argument, for its hint
 - ``uses``, ``scopes``: the commands, pipelines and engines, and in which of them each key has an effect
 - ``unused_keys``: names the keys without an effect
 - ``epsilon_list``: the several targets of one comparison; ``grid``: the settings of a sweep

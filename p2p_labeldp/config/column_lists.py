@@ -13,7 +13,6 @@ from p2p_labeldp.config.sources import ConfigSource
 LABEL = "data.label"
 LEAVE_OUT = "data.leave_out"
 KEEP = "data.keep"
-KEYS = tuple(f"data.{name}" for name in spellings.REPEATED)
 _OPPOSITES = {LEAVE_OUT: KEEP, KEEP: LEAVE_OUT}
 
 

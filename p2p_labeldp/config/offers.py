@@ -1,10 +1,6 @@
-"""Which keys the hint for an unknown name may offer: only those that would have an effect in the very same call.
-
-The call is wrong, so it has no resolved configuration. Its settings are read as far as they are valid.
-"""
+"""Which keys the hint for an unknown name may offer: only those that would have an effect in the very same call."""
 
 import copy
-import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -14,14 +10,15 @@ from typing import Any
 import msgspec
 
 from p2p_labeldp.common_settings import GROUPS, SETTINGS
-from p2p_labeldp.config import column_lists, uses
-from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange, parsed
-from p2p_labeldp.config.data import ROWS_IN_PYTHON, TABLE_SUFFIXES
+from p2p_labeldp.config import uses
+from p2p_labeldp.config.changes import EXCLUSIVE, ConfigChange
+from p2p_labeldp.config.data import ROWS_IN_PYTHON
 from p2p_labeldp.config.entry_points import EntryPoint
 from p2p_labeldp.config.fields import walk
 from p2p_labeldp.config.origins import DEFAULTS, KEYS, flat, value_of
 from p2p_labeldp.config.scopes import SCOPES, is_run_by_peers
 from p2p_labeldp.config.sections import Config
+from p2p_labeldp.config.spellings import REPEATED_KEYS
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import joined, with_options
 
@@ -40,26 +37,6 @@ class KeyOffers(Mapping[str, str]):
     source: Mapping[str, Any]
     changes: Sequence[ConfigChange] = ()
 
-    @classmethod
-    def of(cls, entry: EntryPoint, arguments: Mapping[str, Any]) -> KeyOffers:
-        """Returns the keys for a function with these arguments, or for a command with options of the same names."""
-        given = {name: value for name, value in arguments.items() if value is not None}
-        values = _source_values(given)
-        if entry.pipeline is None:
-            entry = entry._replace(pipeline="updates" if "updates" in values else "labels")
-        keys = {name: entry.key_of_option(setting.key) for setting in (*SETTINGS, GROUPS) for name in setting.names}
-        keys |= {"mechanism": "mechanism.kind", "X": "data.csv", "y": "data.label"}
-        if entry.command == "measure":  # its peers are those of one audited round
-            del keys["peers"]
-        changes = [ConfigChange(keys[name], value, name) for name, value in given.items() if name in keys]
-        settings = given.get("settings", ())
-        if isinstance(settings, Mapping):
-            changes += (ConfigChange.of(key, value) for key, value in flat(settings))
-        elif isinstance(settings, list | tuple):
-            with suppress(ConfigurationError):
-                changes += map(parsed, map(str, settings))
-        return cls(entry._replace(engine=given.get("engine")), values, changes)
-
     def __iter__(self) -> Iterator[str]:
         return iter(self._keys)
 
@@ -70,7 +47,7 @@ class KeyOffers(Mapping[str, str]):
         if key not in self._keys:
             raise KeyError(key)
         for change in self.changes:
-            if change.key == key and change.value is not None and key not in column_lists.KEYS:
+            if change.key == key and change.value is not None and key not in REPEATED_KEYS:
                 return "is already set by " + _as_called(change)
         return self.lack_of(key)
 
@@ -127,18 +104,3 @@ def _as_called(change: ConfigChange) -> str:
     """Returns the option or argument of a change, or else its key."""
     option = _OPTIONS.get(change.key) if change.name else None
     return with_options("{}", option) if option else change.name or change.key
-
-
-def _source_values(given: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Returns the values of the configuration that a call names. Of a table, it only matters that there is one."""
-    from p2p_labeldp.config import sources  # only now, because it imports this module
-
-    data = given.get("data")
-    if isinstance(data, Config):
-        return dict(msgspec.to_builtins(data))
-    is_name = isinstance(data, str | os.PathLike) and not str(data).lower().endswith(TABLE_SUFFIXES)
-    if given.keys() & {"X", "features", "csv"} or (data is not None and not is_name):
-        return {"data": {"csv": "table"}}
-    with suppress(ConfigurationError):
-        return sources.read(str(data)).values if is_name else {}
-    return {}

@@ -36,6 +36,7 @@ from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, flat, with_valu
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.sources import ConfigSource
+from p2p_labeldp.config.spellings import REPEATED_KEYS
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.wording import as_typed
@@ -110,7 +111,7 @@ def _with_own_key(change: ConfigChange, entry: EntryPoint) -> ConfigChange:
 def _one_for_each_key(changes: Iterable[ConfigChange]) -> list[ConfigChange]:
     """Joins the changes of a key, which agree. Messages then name its option or argument, if it has one."""
     by_key: dict[str, ConfigChange] = {}
-    for change in sorted(changes, key=lambda change: change.key not in column_lists.KEYS and bool(change.name)):
+    for change in sorted(changes, key=lambda change: change.key not in REPEATED_KEYS and bool(change.name)):
         earlier = by_key.get(change.key)
         by_key[change.key] = column_lists.added_to(earlier, change) if change.key == column_lists.LEAVE_OUT else change
     return list(by_key.values())

@@ -19,6 +19,7 @@ TAB = ("tab", "\\t")
 """The words for a tab as the separator of a table."""
 REPEATED = ("leave_out", "keep", "read")
 """The keys of ``[data]`` whose option can be repeated, and adds one item each time."""
+REPEATED_KEYS = tuple(f"data.{name}" for name in REPEATED)
 _NUMBER = re.compile(r"[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?")
 _TRUTH_VALUES = {"true": True, "false": False}
 _EXACT_FLOATS = 2**53  # every whole number below this is a float too
