@@ -15,7 +15,8 @@ from p2p_labeldp.protocol import pool
 pytestmark = pytest.mark.slow
 
 SCHEDULES = 30
-USUAL_SCHEDULES = range(13)  # they find each planted fault, and reach every branch that the thirty do
+# They find each planted fault, and reach every branch that the thirty do. In the last one, no peer is cleared.
+USUAL_SCHEDULES = (*range(13), 22)
 
 
 class Attack(NamedTuple):

@@ -31,7 +31,17 @@ from p2p_labeldp.protocol.peer import resampling
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.rules import channel
-from p2p_labeldp.protocol.stored_events import Certified, TookPool
+from p2p_labeldp.protocol.stored_events import (
+    AskedFor,
+    Certified,
+    Claimed,
+    CommittedTo,
+    EndedIn,
+    GatheredThese,
+    JoinedAs,
+    ReportedAs,
+    TookPool,
+)
 
 WHOLE_POOL = b"\xff"
 WITHOUT_LAST = b"\x7f"
@@ -202,7 +212,17 @@ def test_it_would_get_answers_if_neither_calls_nor_their_keys_depended_on_the_ro
 
 # -- a learner that equivocates about the pool, and a peer that restarts ----------------------------------------------
 
-WRITES = ("record", "known members", "roster", "flipped label", "selection", "pool", "report", "outcome")
+WRITES = {
+    "record": JoinedAs,
+    "known members": GatheredThese,
+    "roster": CommittedTo,
+    "flipped label": Flipped,
+    "selection": AskedFor,
+    "claim": Claimed,
+    "pool": TookPool,
+    "report": ReportedAs,
+    "outcome": EndedIn,
+}
 """What a peer stores in a round, in order."""
 
 
@@ -225,17 +245,13 @@ def count_endorsed_pools(cluster):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("when", ["before", "after"])
-@pytest.mark.parametrize("write", WRITES[: WRITES.index("report")])
+@pytest.mark.parametrize("write", list(WRITES)[:-2])
 def test_after_a_crash_at_any_write_a_peer_endorses_one_pool(write, when):
-    cluster = cluster_with_changing_pools(crash=crash_at_write(0, WRITES.index(write), when))
+    cluster = cluster_with_changing_pools(crash=crash_at_write(0, 0, when, WRITES[write]))
     cluster.play(until=DEADLINES.exchange)
-    if when == "before" and write == "known members":  # it is too late to find its cluster again
-        assert count_endorsed_pools(cluster) == 0
-        assert not cluster.has_spent_label(0)
-    else:
-        assert count_endorsed_pools(cluster) == 1
-        assert len(cluster.events_of(0, Flipped)) == 1
-        assert isinstance(cluster.stores[0].facts()[-1], TookPool)
+    assert count_endorsed_pools(cluster) == 1
+    assert len(cluster.events_of(0, Flipped)) == 1
+    assert isinstance(cluster.stores[0].facts()[-1], TookPool)
 
 
 def restart_after_endorsement(change_store):
@@ -311,7 +327,7 @@ def test_without_that_check_it_would_endorse_a_second_pool(change, monkeypatch):
     [("after", "pool"), ("before", "report"), ("after", "report"), ("before", "outcome"), ("after", "outcome")],
 )
 def test_a_peer_that_crashes_at_its_pool_or_later_still_gets_its_receipt(adversary, when, write):
-    cluster = Cluster(adversary, crash=crash_at_write(0, WRITES.index(write), when), away=0.5).play()
+    cluster = Cluster(adversary, crash=crash_at_write(0, 0, when, WRITES[write]), away=0.5).play()
     assert len(cluster.reports) == SIZE
     assert cluster.peers[0].outcome.outcome is Outcome.REPORTED
     assert len({report.sealed for report in cluster.sent_by(0, Report)}) == 1
