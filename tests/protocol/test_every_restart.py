@@ -85,6 +85,7 @@ RESTARTS = {  # the seconds for which each party is away
 def steps_of(round_name):
     undisturbed = ROUNDS[round_name]().play()
     assert undisturbed.faults() == []
+    assert undisturbed.steps == ROUNDS[round_name]().play().steps  # otherwise a sweep could skip a moment
     return undisturbed.steps
 
 
@@ -130,7 +131,9 @@ SWEEPS = [
 USUAL_SWEEPS = [
     *((name, restart) for name in USUAL_ROUNDS for restart in ("one, slowly", "reboot")),
     ("curious", "all, at new addresses"),
+    ("masked", "one, at a new address"),
     ("curious, no quorum", "reboot"),
+    ("malicious, no grace period", "one"),
     ("malicious, no grace period", "all"),
     ("curious, no grace period", "all peers"),
     ("malicious, fixed times", "all peers"),

@@ -53,6 +53,13 @@ class Step:
     what: str
 
 
+class RepeatableSecret(Secret):
+    """The choices of a deployed peer, but with the same gossip in every run, so that a moment keeps its index."""
+
+    def gossip(self) -> random.Random:
+        return random.Random(self.identity())
+
+
 class RestartedRound(ABC):
     """Runs the parties of a round, and applies ``restart`` after the moment with the index ``moment``.
 
@@ -229,7 +236,7 @@ class LabelRound(RestartedRound):
         choices = Choices(0, self.starts[peer], peer)
         return PeerSetup(
             keys=KEYS[peer],
-            coins=Secret(bytes([peer]) * 32) if self.parameters.masking else choices,
+            coins=RepeatableSecret(bytes([peer]) * 32) if self.parameters.masking else choices,
             example=Example(features=(0.0,), label=peer % 2),
             label_space=LabelSpace(classes=self.parameters.classes),
             host=host,
@@ -277,7 +284,7 @@ class UpdateRun(RestartedRound):
     def start_peer(self, peer: int) -> bool:
         if not self.network.alive(updates.LEARNER_ADDRESS.peer_id):
             return False
-        choices = Secret(bytes([peer]) * 32)
+        choices = RepeatableSecret(bytes([peer]) * 32)
         machine = updates.new_contributor(
             peer, self.MANIFEST, ledger=UpdateLedger(self.disks[peer].events), choices=choices
         )

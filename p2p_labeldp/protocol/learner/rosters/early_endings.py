@@ -89,8 +89,10 @@ class EarlyEndings:
 
     def resume(self, rosters: Iterable[ClusterRoster], now: float, *, timetable: bytes) -> None:
         """Sends the rosters again after a restart, without records. A member that lacks some asks for its roster."""
+        known = self._addresses  # an earlier version may not have stored all
         clusters = [
-            AddressedRoster(roster, [self._addresses[member] for member in roster.members]) for roster in rosters
+            AddressedRoster(roster, [known[member] for member in roster.members if member in known])
+            for roster in rosters
         ]
         self._send_rosters(clusters, now, have_records=(), timetable=timetable)
 

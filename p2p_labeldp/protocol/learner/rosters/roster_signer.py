@@ -23,7 +23,7 @@ from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Done, GetRoster, Message, Push, Refusal, RosterReply
 from p2p_labeldp.protocol.roster_members import in_order
 from p2p_labeldp.protocol.stored_events import Heard, Rostered, SignedRoster
-from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.outbox import Outbox
 
 
@@ -62,6 +62,7 @@ class RosterSigner:
         self.rosters: dict[int, ClusterRoster] = {}
         self.grouping = merging.Grouping()  # of the rosters, unless they were signed before a restart
         self.addresses: dict[bytes, Address] = {}  # the last known address of each member
+        self._restarted_at: dict[bytes, Address] = {}  # peers that have asked for the manifest again while joining
         self.ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
         self.cluster_of: dict[bytes, int] = {}
         self.turned_away: set[bytes] = set()  # members whose last request for their roster was declined
@@ -95,6 +96,8 @@ class RosterSigner:
         """Notes where a member is now, because it may have restarted at another address."""
         if address.peer_id in self.cluster_of:
             self.addresses[address.peer_id] = address
+        elif self._records.has(address.peer_id) and has_port(address.host):
+            self._restarted_at[address.peer_id] = address  # the rosters can be signed before its new record arrives
 
     def recall(self, event: Heard) -> None:
         """Restores the addresses of the members after a restart."""
@@ -104,13 +107,15 @@ class RosterSigner:
     def resume(self, now: float, *, timetable: bytes) -> None:
         """Continues after a restart with rosters, and with the stored ``timetable`` unless that is empty.
 
-        It sends both again if members may lack a timetable, because they would wait for the join deadline.
+        It sends both again if members that lack one would wait for the join deadline. With a grace period, a member
+        of a roster against a malicious learner asks by itself as soon as another one calls it.
         """
         self.addresses |= {address.peer_id: address for address in self.recorded_addresses()}  # members may have moved
-        running_rosters = (roster for roster in self.rosters.values() if not roster.is_retired)
-        untimed_rosters = [roster for roster in running_rosters if roster.adversary != "malicious"]
-        if self._context.opened.manifest.grace_period and untimed_rosters and now < self._deadlines.join:
-            self.early.resume(untimed_rosters, now, timetable=timetable)
+        to_send = [roster for roster in self.rosters.values() if not roster.is_retired]
+        if self._context.opened.manifest.grace_period:
+            to_send = [roster for roster in to_send if roster.adversary != "malicious"]
+        if to_send and now < self._deadlines.join:
+            self.early.resume(to_send, now, timetable=timetable)
 
     def take_late_record(self, message: Push, sender: bytes, now: float) -> Message:
         """Answers a peer that sends its record when joining is over, in a round with a grace period."""
@@ -214,7 +219,7 @@ class RosterSigner:
 
     def _store_addresses(self, now: float) -> None:
         """Stores where the members are, if the learner may have to send them a message after a restart."""
-        members = self.recorded_addresses()
+        members = [self._restarted_at.get(member.peer_id, member) for member in self.recorded_addresses()]
         self.addresses |= {member.peer_id: member for member in members}
         if self._context.opened.manifest.grace_period or self._context.opened.manifest.masking is not None:
             addresses = tuple((member.peer_id, member.host, member.port) for member in members)
