@@ -219,6 +219,7 @@ def test_the_commands_of_a_study(run, start):
     start("relay heart.invite --key relay.key").says("relay of")
     learner = start("learner heart.invite --key learner.key --out heart")
     options = f"heart.invite patients.csv --site Graz --code {codes.code_of(invitation.read('heart.invite').digest)}"
+    options += " --max-delta 0.112"  # the study allows clusters of three
     code = start(f"join {options}").says(r"Site code\D*?(\w{5}-\w{5})")[1]
     assert "another `join` runs with it" in run(f"join {options}", 2)
     while "Graz" not in run(f"admit {code} heart.invite --key office.key", 0, 1, 2):  # until the learner has the code
