@@ -61,7 +61,7 @@ CASES = {
     "ports and short outages": (outages(0.67, 10), "mail"),
     "ports and long outages": (outages(0.67, 600) | MALICIOUS, "mail"),
     "ports and rarely online": (outages(0.8, 10), "mail patience"),
-    "a curious learner was asked for": (outages(0.5, 60) | {"exchange.adversary": "curious"}, "mail adversary"),
+    "a curious learner was asked for": (outages(0.5, 600) | {"exchange.adversary": "curious"}, "mail adversary"),
     "ample mail, short patience": (
         outages(0.9, 60) | {"exchange.mail": 360, "exchange.patience": 2880},
         "patience",
