@@ -13,7 +13,7 @@
 - ``classifier_input``: checks the rows of that classifier; ``inner_scores`` reads the scores of the user's classifier,
   and ``true_probabilities`` calibrates them, also for the ``memorised_rows`` of its training
 - ``row_clusters``: the clusters that ``release_labels`` forms, which are those of a run
-- ``group_sizes``: what ``release_labels`` says about groups of one row, and groups that no real round accepts
+- ``group_sizes``: what ``release_labels`` says about small groups, and groups that no real round accepts
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``new_rows``: how every model reads the rows that it is to score
 - ``planning``: ``plan``; ``cluster_account``: ``account``; ``audits``: ``audit``; ``accountant``: ``Accountant``

@@ -92,7 +92,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         keep: Columns that may be public whatever they reveal, by their names or positions; see ``release_labels``.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer rows are merged. Default: 20, or ``cluster_size`` if that is smaller.
+        minimum_size: Clusters with fewer rows are merged, and smaller ``groups`` are refused. Default: as in
+            ``release_labels``, usually 20.
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round. Default: 0.05.
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.

@@ -1,4 +1,4 @@
-"""What ``release_labels`` says about clusters that are too small for any release, or too large for a real round.
+"""What ``release_labels`` says about clusters that are too small for a release, or too large for a real round.
 
 ``sizes`` has the number of rows in each cluster. ``names`` has the caller's groups, and is None for fitted clusters.
 """
@@ -10,7 +10,8 @@ import numpy.typing as npt
 
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.data.clustering import Ids
-from p2p_labeldp.errors import ClusterTooSmall
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
+from p2p_labeldp.experiment.grouped_clusters import about_small_groups
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.roster import MAX_CERTIFIABLE_SIZE
 from p2p_labeldp.user_io.wording import counted
@@ -24,6 +25,13 @@ def refuse_single_rows(sizes: Ids, names: npt.NDArray[Any]) -> None:
             f"a cluster of 1 cannot hide whose label is reported, and there is only one row in"
             f" {_counted(is_single, names)}; join small groups, or leave their rows out"
         )
+
+
+def refuse_small(sizes: Ids, names: npt.NDArray[Any], minimum_size: int) -> None:
+    """Raises ``ConfigurationError`` if a group has fewer rows than the ``minimum_size``."""
+    if problem := about_small_groups(names.tolist(), sizes, minimum_size):
+        smaller = f", or accept weaker protection with minimum_size={sizes.min()}" if sizes.min() > 1 else ""
+        raise ConfigurationError(problem + smaller, field="groups")
 
 
 def about_large(sizes: Ids, rule: Rule, names: npt.NDArray[Any] | None = None) -> list[str]:

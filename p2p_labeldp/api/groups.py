@@ -16,10 +16,11 @@ from p2p_labeldp.config import Data
 from p2p_labeldp.config.data import GROUPS_IN_PYTHON
 from p2p_labeldp.config.table_preview import choices_of
 from p2p_labeldp.data import user_tables
+from p2p_labeldp.data.clustering import Ids
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
-from p2p_labeldp.data.user_tables.columns import label_column
+from p2p_labeldp.data.user_tables.columns import group_column, label_column
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 
@@ -62,7 +63,19 @@ def _one_for_each_row(groups: Any, rows: int) -> npt.NDArray[Any]:
 
 
 def _with_values(table: UserTable, values: npt.NDArray[Any]) -> UserTable:
-    if values.dtype == object and set(map(type, values)) == {str}:
-        values = values.astype(str)  # these are sorted several times faster than objects
-    names, indices = class_values.distinct(values, "groups")
+    names, indices = numbered(values)
     return table.with_groups(indices, names.tolist())
+
+
+def numbered(groups: Any) -> tuple[npt.NDArray[Any], Ids]:
+    """Returns the sorted names of the groups, and each row's index into them. Spellings of one name are one group."""
+    values = np.asarray(groups, dtype=None if hasattr(groups, "shape") else object)  # see ``_one_for_each_row``
+    if values.dtype == object and set(map(type, values.ravel())) == {str}:
+        values = values.astype(str)  # these are sorted several times faster than objects
+    spellings, indices = class_values.distinct(values, "groups")
+    texts = spellings.tolist()
+    if not all(isinstance(text, str) for text in texts):
+        return spellings, indices
+    name_of = group_column.usual_spellings(dict(zip(texts, np.bincount(indices).tolist(), strict=True)))
+    index_of = {name: index for index, name in enumerate(group_column.in_order(name_of))}
+    return np.array(list(index_of)), np.array([index_of[name_of[text]] for text in texts], dtype=np.int64)[indices]

@@ -24,12 +24,13 @@ from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss
 from p2p_labeldp.api import array_warnings, class_values, group_sizes, public_columns, release_checks, row_clusters
+from p2p_labeldp.api import groups as given_groups
 from p2p_labeldp.api.accountant import Accountant, about_known_seed, distinct_clusters
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import ENCODE_FIRST, one_value
 from p2p_labeldp.api.frames import check_row_order
 from p2p_labeldp.api.seeds import Seed, seed_of
-from p2p_labeldp.config.clusters import beside_groups
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, beside_groups
 from p2p_labeldp.config.conflicts import flip_with_epsilon
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.config.tolerated_loss import warn_of_wasted_noise
@@ -40,7 +41,6 @@ from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import central_release, early_warnings, mixed_columns
-from p2p_labeldp.experiment.grouped_clusters import check_given_minimum
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
@@ -210,11 +210,12 @@ def release_labels(
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         keep: Columns that may be public whatever they reveal, by their names or positions. ``*`` matches any
             characters. ``"several rows"`` accepts that a person has several rows, which epsilon protects one by one.
-        groups: Public cluster of each row, shape (n,), in place of ``clusters`` or ``cluster_size``. Default: clusters
-            of the features, if the mechanism uses any.
+        groups: Public cluster of each row, shape (n,), in place of ``clusters`` or ``cluster_size``. Spellings such as
+            North and north are one group. Default: clusters of the features, if the mechanism uses any.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many rows or a few more, in place of ``clusters``.
-        minimum_size: Clusters with fewer rows are merged. Default: 20, or ``cluster_size`` if that is smaller.
+        minimum_size: Clusters with fewer rows are merged, and smaller ``groups`` are refused. Default: 20, or
+            ``cluster_size`` if that is smaller. With a seed, ``groups`` have no default minimum.
         tolerated_loss: Fraction of a cluster that may fail to answer in a real round of this ``rule``. Here all members
             answer, but the flip probability allows for this loss. Default: 0.05, as in ``simulate``.
         accountant: Records the release. Default: a new one.
@@ -283,12 +284,8 @@ def release_labels(
         for name, value in (("clusters", clusters), ("cluster_size", cluster_size)):
             if value is not None:
                 raise beside_groups(value, field=name, groups_name="groups")
-        group_names, cluster = class_values.distinct(groups, "groups")
+        group_names, cluster = given_groups.numbered(groups)
         _one_each("groups", cluster, labels.size)
-        if seed is None and minimum_size is not None:
-            least = check_integer(minimum_size, "minimum_size", least=2)
-            check_given_minimum(np.bincount(cluster), least, field="minimum_size")
-        warn_of_unused("beside groups, which are the clusters; leave it out", minimum_size=minimum_size)
         check_row_order(groups, X, "groups")
     if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
         warn_of_unused(
@@ -308,6 +305,12 @@ def release_labels(
             found_classes=values if classes is None else None,
             has_peers=peers is not None,
         )
+    if group_names is not None:
+        if rule is not None and flip is None:
+            group_sizes.refuse_single_rows(np.bincount(cluster), group_names)
+        if minimum_size is not None or (seed is None and kind.uses_clusters):
+            least = USUAL_MINIMUM_SIZE if minimum_size is None else check_integer(minimum_size, "minimum_size", least=2)
+            group_sizes.refuse_small(np.bincount(cluster), group_names, least)
     published = release_checks.without_index(X)
     if kind.key in mixed_columns.MECHANISMS:
         _note_mixing(X, cluster, has_groups=groups is not None)
@@ -318,8 +321,6 @@ def release_labels(
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
         if flip is None:
-            if group_names is not None:
-                group_sizes.refuse_single_rows(np.array(sizes), group_names)
             if rule.pool:
                 array_warnings.warn(group_sizes.about_large(np.array(sizes), rule, group_names), UserWarning)
             planned = equivalent_roster_rule(rule, len(values))

@@ -90,15 +90,15 @@ def simulate(
         mechanism: A key from docs/optional/mechanisms.md, or your own class or object. Only ``resampling`` and
             ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
         groups: Public cluster of each row, in place of ``clusters`` and ``cluster_size``: a value for each row, matched
-            by position, or the name of a column, which is then no feature. They must not depend on the labels. They are
-            not merged, so each needs ``policy.minimum_size`` rows (3) that are not held out. The result numbers the
-            groups that have peers from 0, in sorted order. Real peers find their cluster from their features, so only
-            ``population`` can separate equal rows, or take any groups of a large table. Default: clusters of the
-            features.
+            by position, or the name of a column, which is then no feature. They must not depend on the labels.
+            Spellings such as North and north are one group. Each needs ``minimum_size`` rows that are not held out. The
+            result numbers the groups that have peers from 0, in sorted order. Real peers find their cluster from their
+            features, so only ``population`` can separate equal rows, or take any groups of a large table. Default:
+            clusters of the features.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         cluster_size: Clusters of this many members or a few more, in place of ``clusters``.
         minimum_size: Clusters with fewer members are merged, and smaller ``groups`` are refused. Default: 20, or 3
-            for ``groups``.
+            for ``groups`` with a seed.
         tolerated_loss: Fraction of a cluster's members that may be missing. Default: 0.05, or for resampling 0.25 if
             ``conditions`` let peers leave.
         test_size: Fraction of rows that are held out to test the model. With 0, no accuracy is measured.

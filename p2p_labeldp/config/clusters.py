@@ -27,8 +27,8 @@ class Clusters(Section, frozen=True, kw_only=True):
     """Smallest number of members of a cluster. A smaller cluster of KMeans is merged into the nearest one, and in a
     real round, a cluster in which fewer peers have joined takes no part. A cluster of 20 needs a flip probability of
     about 0.06 for epsilon = 1. Smaller clusters need much more noise. If ``size`` is below 20, the default of this key
-    is ``size`` instead. Beside ``data.groups``, its default is ``policy.minimum_size``, and a smaller group is refused.
-    """
+    is ``size`` instead. Beside ``data.groups``, a smaller group is refused, and where nothing is private, as with a
+    seed, the default is ``policy.minimum_size``."""
 
     size: Annotated[int | None, Whole(at_least=2)] = None
     """Number of members of each cluster, as with ``--cluster-size``. No cluster is smaller, and most have a few members
@@ -75,7 +75,7 @@ def beside_groups(value: object, *, field: str, groups_name: str) -> Configurati
 
 
 def minimum_for_groups(least_of_peers: int) -> int:
-    """Returns the default of ``minimum_size`` beside groups. They are never merged, so only the peers' limit counts."""
+    """Returns the default of ``minimum_size`` beside groups. A private run raises it to the usual one."""
     return max(2, least_of_peers)
 
 

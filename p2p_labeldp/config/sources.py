@@ -13,6 +13,7 @@ import msgspec
 
 from p2p_labeldp.config import key_checks, saved_runs, saved_sweeps, text_files
 from p2p_labeldp.config.changes import ConfigChange
+from p2p_labeldp.config.clusters import MINIMUM_SIZE, minimum_for_groups
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.offers import KeyOffers
 from p2p_labeldp.config.origins import GIVEN, KEYS, ValueOrigin, changed, flat, value_of
@@ -118,6 +119,9 @@ def guessed_origins(config: Config) -> dict[str, ValueOrigin]:
     If it has the whole timing or the topology of a built-in configuration, it was probably loaded from there.
     """
     origins = dict.fromkeys(changed(config), ValueOrigin.FILE)
+    default_beside_groups = minimum_for_groups(config.policy.minimum_size)
+    if config.data.groups is not None and config.clusters.minimum_size == default_beside_groups:
+        origins.pop(MINIMUM_SIZE, None)  # it is no consent to small groups
     for built_in, sections in itertools.product(_built_in().values(), [("exchange.", "network."), "topology."]):
         part = {key: value for key, value in built_in.items() if key.startswith(sections)}
         if all(value_of(config, key) == value for key, value in part.items()):

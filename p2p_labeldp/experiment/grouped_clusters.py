@@ -7,15 +7,17 @@ from typing import Any
 import numpy as np
 
 from p2p_labeldp.config import Config
-from p2p_labeldp.config.clusters import MINIMUM_SIZE
+from p2p_labeldp.config.clusters import MINIMUM_SIZE, USUAL_MINIMUM_SIZE
+from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Clustered, Ids
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables.choices import GROUPS
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
-from p2p_labeldp.user_io.remedies import with_options
+from p2p_labeldp.user_io.remedies import Wording, with_options
 from p2p_labeldp.user_io.wording import counted
 
 
@@ -29,8 +31,7 @@ def form(split: Split, config: Config, *, has_peers: bool) -> Clustered:
         raise ConfigurationError("given, but these rows were read without groups; leave it out", field=GROUPS)
     present, clusters, sizes = np.unique(split.train_groups, return_inverse=True, return_counts=True)
     names = [split.group_names[group] if split.group_names else group for group in present.tolist()]
-    _refuse_small_groups(names, sizes, config.policy.minimum_size)
-    check_given_minimum(sizes, config.clusters.minimum_size, field=MINIMUM_SIZE)
+    _refuse_small_groups(names, sizes, config)
 
     features = split.train_features
     if not has_peers:  # this engine takes each row's cluster as it is given, and reads no centroid
@@ -40,25 +41,35 @@ def form(split: Split, config: Config, *, has_peers: bool) -> Clustered:
     return Clustered(clustering=given_clusters.exact(features, clusters, most_centroids=most), clusters=clusters)
 
 
-def check_given_minimum(sizes: Ids, minimum_size: int, *, field: str) -> None:
-    """Refuses a group that is below the user's minimum size."""
-    smallest = int(sizes.min())
-    if smallest < minimum_size:
-        raise ConfigurationError(
-            f"{minimum_size} given, but the smallest of the groups has {counted(smallest, 'peer')}, and groups are not"
-            " merged; join small groups, or leave it out",
-            field=field,
-        )
+def with_private_minimum(settings: Resolved, kind: Kind) -> Resolved:
+    """Gives the groups of a private run the usual minimum size of a cluster, unless the user has given one."""
+    config = settings.config
+    is_open = config.data.groups is not None and MINIMUM_SIZE not in settings.given
+    if is_open and settings.seed is None and kind.uses_clusters and config.clusters.minimum_size < USUAL_MINIMUM_SIZE:
+        return settings.with_chosen(MINIMUM_SIZE, USUAL_MINIMUM_SIZE)
+    return settings
 
 
-def _refuse_small_groups(names: Sequence[Any], sizes: Ids, minimum_size: int) -> None:
+def about_small_groups(names: Sequence[Any], sizes: Ids, minimum_size: int, *, rows: str = "rows") -> str:
+    """Names the groups below the ``minimum_size``, with a remedy; empty if there are none."""
     small = [name for name, size in zip(names, sizes, strict=True) if size < minimum_size]
-    if small:
-        raise ConfigurationError(
-            f"a cluster needs {minimum_size} peers or more, but fewer rows are left for training in"
-            f" {counted(len(small), 'group')}, {reprlib.repr(small)}; join small groups, or leave their rows out",
-            field=GROUPS,
-        )
+    if not small:
+        return ""
+    return (
+        f"a group needs {minimum_size} {rows}, but there are fewer in {counted(len(small), 'group')},"
+        f" {reprlib.repr(small)}; join small groups, or leave their rows out"
+    )
+
+
+def _refuse_small_groups(names: Sequence[Any], sizes: Ids, config: Config) -> None:
+    minimum_size = max(config.policy.minimum_size, config.clusters.minimum_size)
+    if problem := about_small_groups(names, sizes, minimum_size, rows="rows for training"):
+        if sizes.min() >= config.policy.minimum_size:
+            setting = f"{MINIMUM_SIZE}={sizes.min()}"
+            problem += ", or accept weaker protection with " + Wording(
+                f"--set {setting}", python=f"the setting {setting}"
+            )
+        raise ConfigurationError(problem, field=GROUPS)
 
 
 def _refuse_large_groups(names: Sequence[Any], sizes: Ids) -> None:

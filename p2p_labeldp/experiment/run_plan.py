@@ -1,4 +1,4 @@
-"""Decides what a request has left open before its round: the engine, and the number of clusters."""
+"""Decides what a request has left open before its round: the engine, the clusters' number and minimum size."""
 
 from dataclasses import dataclass, replace
 
@@ -6,9 +6,10 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.engines import table as engine_table
-from p2p_labeldp.experiment import default_count, default_engine, preparation
+from p2p_labeldp.experiment import default_count, default_engine, grouped_clusters, preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.request import JobRequest
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 
 
@@ -52,6 +53,8 @@ class PlannedRun:
 
 def of(request: JobRequest, *, engine: str | None, kind: Kind | None, clustered: Clustered | None = None) -> PlannedRun:
     """Returns the plan. Without an ``engine``, the number of peers decides it."""
+    mechanism = kind or kinds.named(request.config.mechanism.kind)
+    request = replace(request, settings=grouped_clusters.with_private_minimum(request.settings, mechanism))
     is_engine_open = engine is None
     split = None
     if engine is None and default_engine.depends_on_size(request.config):

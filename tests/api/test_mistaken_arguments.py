@@ -60,7 +60,7 @@ def said(call):
         ("compare", {"data": "iris", "classes": ["a", "b"], "trials": 2}, ["classes"]),
         ("measure", {**OWN, "sizes": 8, "engine": "virtual", "peers": 16, "steps": 20_000}, ["steps"]),
         ("release_labels", {**OWN, "mechanism": "uniform_rr", "tolerated_loss": 0.3}, ["tolerated_loss"]),
-        ("release_labels", {**OWN, "groups": GROUPS, "minimum_size": 20}, ["minimum_size"]),
+        ("release_labels", {**OWN, "groups": GROUPS, "minimum_size": 20}, []),
         ("release_labels", {**OWN, "groups": GROUPS}, []),
         ("audit", {**QUICK, "trials": 500, "cluster_size": 4, "clock": "real"}, ["clock"]),
         ("audit", {**QUICK, "trials": 500, "cluster_size": 4, "on_round": print}, ["on_round"]),
@@ -92,8 +92,8 @@ def test_a_number_or_size_of_clusters_beside_groups_is_refused(name):
 
 def test_the_classifier_names_only_parameters_that_differ_from_their_defaults():
     assert said(lambda: LabelDPClassifier().fit(X, Y, groups=GROUPS)) == []
-    [warned] = said(lambda: LabelDPClassifier(minimum_size=50).fit(X, Y, groups=GROUPS))
-    assert warned.startswith("minimum_size has no effect beside groups")
+    [warned] = said(lambda: LabelDPClassifier(mechanism="uniform_rr", tolerated_loss=0.3).fit(X, Y, groups=GROUPS))
+    assert warned.startswith("tolerated_loss has no effect on uniform_rr")
 
 
 def test_classes_apply_to_the_table_of_a_configuration(configured):

@@ -39,8 +39,8 @@ def protection(model):
         ({"epsilon": 4}, "weak protection; use epsilon=1,"),
         ({"epsilon": 4, "mechanism": "uniform_rr"}, "weak protection; use epsilon=1,"),
         ({"cluster_size": 2}, "delta will be 1/4 .* use cluster_size=20"),
-        ({"groups": X[:, 0] > 1}, "delta will be .* use groups of at least 20 rows"),
-        ({"groups": X[:, 0] == X[:, 0].max(), "flip": 0.01}, "weak protection"),
+        ({"groups": X[:, 0] > 1, "minimum_size": 2}, "delta will be .* use groups of at least 20 rows"),
+        ({"groups": X[:, 0] > 1, "minimum_size": 2, "flip": 0.001}, "weak protection"),
     ],
 )
 def test_weak_protection_is_named_before_anything_is_charged(release, arguments, words):

@@ -123,10 +123,11 @@ def test_a_run_without_privacy_says_so_and_rates_nothing(capsys):
 
 
 @pytest.mark.medium
-def test_a_figure_from_the_true_labels_is_marked_and_stays_out_of_stdout(capsys):
+def test_a_figure_from_the_true_labels_is_marked_and_stays_out_of_stdout(capsys, monkeypatch):
+    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
     assert main(f"run {TABLE} --engine population --verbose".split()) == 0
     out, err = capsys.readouterr()
-    assert "not private or saved): AUC with the true labels" in err
+    assert "not private or saved: AUC with the true labels" in " ".join(err.split())
     assert "true labels" not in out
     assert "seed" not in out
     assert HELD_OUT in out
@@ -134,9 +135,20 @@ def test_a_figure_from_the_true_labels_is_marked_and_stays_out_of_stdout(capsys)
 
 @pytest.mark.medium
 @pytest.mark.parametrize(("options", "is_poor"), [("--epsilon 3", False), ("--clusters 1", True)])
-def test_the_short_answer_compares_only_a_poor_model_with_the_true_labels(capsys, options, is_poor):
+def test_the_short_answer_compares_only_a_poor_model_with_the_true_labels(capsys, monkeypatch, options, is_poor):
+    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
     assert main(f"run {TABLE} --engine population {options}".split()) == 0
-    assert (" with the true labels" in capsys.readouterr().err) == is_poor
+    assert (" with the true labels" in " ".join(capsys.readouterr().err.split())) == is_poor
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("options", ["--clusters 1", "--verbose", "--verbose --json"])
+def test_no_score_of_the_true_labels_goes_into_a_pipe(capsys, monkeypatch, options):
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)  # as with 2>log
+    assert main(f"run {TABLE} --engine population {options}".split()) == 0
+    said = " ".join("".join(capsys.readouterr()).split())
+    assert "with the true labels" not in said
+    assert "without privacy" not in said
 
 
 FACTS_OF_RUN = {

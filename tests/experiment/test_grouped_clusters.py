@@ -50,7 +50,7 @@ def saved(directory):
 
 def test_a_run_publishes_the_column_without_making_it_a_feature(capsys):
     assert "public columns: village, age, marker, site; label: ill\n" in said(
-        capsys, *RUN, "--groups", "village", "--out", "a"
+        capsys, *RUN, "--groups", "village", "--set", "clusters.minimum_size=3", "--out", "a"
     )
     assert len(saved("a")["clusters"]) == 25
     assert saved("a")["columns"]["public"][0] == "village"
@@ -59,6 +59,21 @@ def test_a_run_publishes_the_column_without_making_it_a_feature(capsys):
     said(capsys, "report", "a")
     TABLE.drop(columns=["village", "ill"]).to_csv("new.csv", index=False)
     said(capsys, "predict", "a", "new.csv")
+
+
+def test_a_private_run_takes_small_groups_only_with_the_minimum_that_it_names(capsys):
+    refusal = said(capsys, *RUN, "--groups", "village", "--out", "a", status=2)
+    assert not Path("a/noisy.csv").exists()
+    said(capsys, *RUN, "--groups", "village", *refusal.split()[-2:], "--out", "a")
+    said(capsys, "run", "a", "--out", "b")
+
+
+def test_neither_a_trial_nor_an_earlier_run_is_consent_to_small_groups(capsys):
+    said(capsys, *RUN, "--groups", "village", "--seed", "3", "--out", "trial")
+    assert "a group needs 20" in said(capsys, "run", "trial", "--csv", "t.csv", "--label", "ill", status=2)
+    said(capsys, *RUN, "--groups", "site", "--out", "a")
+    assert json.loads(Path("a/config.json").read_text())["clusters"]["minimum_size"] == 20
+    assert "a group needs 20" in said(capsys, "run", "a", "--groups", "village", status=2)
 
 
 def test_a_saved_run_repeats_and_other_clusters_get_the_usual_minimum(capsys):
@@ -141,10 +156,10 @@ def test_a_function_warns_of_revealing_groups():
         ("--groups ill", "--groups: 'ill' given, but it is the label"),
         ("--groups site --leave-out s*", "--groups: 'site' given, but it is left out"),
         ("--groups site --read site:33=", "--groups: column 'site' has no value in 50 rows, first line"),
-        ("--groups age", "--groups: a cluster needs 3 peers or more"),
+        ("--groups age", "--groups: a group needs 20 rows for training"),
         ("--groups site --clusters 3", "--clusters: 3 given together with --groups"),
         ("--groups site --cluster-size 30", "--cluster-size: 30 given together with --groups"),
-        ("--groups site --set clusters.minimum_size=60", "minimum_size: 60 given, but the smallest of the groups"),
+        ("--groups site --set clusters.minimum_size=60", "--groups: a group needs 60 rows for training"),
         ("--groups site --suggest", "--suggest: given, but --groups decides"),
     ],
 )

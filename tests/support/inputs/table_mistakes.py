@@ -78,7 +78,7 @@ def complaint(err):
     said = err.splitlines()
     assert all(
         line.startswith(
-            ("note: ", "on this screen only", "reading the table: ", "finding clusters ", "warning: --label ")
+            ("note: ", "from the labels, so", "reading the table: ", "finding clusters ", "warning: --label ")
         )
         for line in said[:-1]
     ), said

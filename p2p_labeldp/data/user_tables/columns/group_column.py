@@ -1,16 +1,18 @@
 """Reads the column whose values are the clusters of a round.
 
 The groups decide who exchanges labels with whom, so the column is public. But it is no feature unless the user keeps
-it by name: a model could otherwise learn only the groups, and predict nothing for a new one. So the rules for features
-do not apply to it, and it can have any number of values.
+it by name: a model could otherwise learn only the groups, and predict nothing for a new one. So it can have any
+number of values. As in a column of categories, different spellings of a value are one group.
 """
 
+from collections import Counter
+from collections.abc import Mapping
 from dataclasses import replace
 
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.cells import Cells, cleaned
 from p2p_labeldp.data.user_tables.choices import (
     GROUPS,
     Choices,
@@ -21,7 +23,7 @@ from p2p_labeldp.data.user_tables.choices import (
     kept_by_name,
 )
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
-from p2p_labeldp.data.user_tables.columns.spellings import plain_number
+from p2p_labeldp.data.user_tables.columns.spellings import folded, merged, normalised, plain_number
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.wording import counted
@@ -66,7 +68,33 @@ def read(
             " give each row a group, or remove these rows",
             field=GROUPS,
         )
-    are_numbers = all(plain_number(text) is not None for text in cells.texts)
-    names = sorted(cells.texts, key=lambda text: ((plain_number(text) or 0) if are_numbers else 0, text))
+    counts = dict(zip(cells.texts, cells.counts().tolist(), strict=True))
+    name_of = usual_spellings(counts)
+    names = in_order(name_of)
+    if all(plain_number(text) is not None for text in names):
+        names.sort(key=float)
     index_of = {text: index for index, text in enumerate(names)}
-    return np.array([index_of[text] for text in cells.texts], dtype=np.int64)[cells.codes], tuple(names)
+    return np.array([index_of[name_of[text]] for text in cells.texts], dtype=np.int64)[cells.codes], tuple(names)
+
+
+def usual_spellings(counts: Mapping[str, int]) -> dict[str, str]:
+    """Maps each text to the name of its group, which is its most frequent spelling. ``counts`` has their rows.
+
+    North and north are one group, and so are 1 and 1.0. As in ``spellings.merged``, the genotypes AA and Aa are two.
+    """
+    first_of: dict[str, str] = {}
+    same_value = {}
+    rows: Counter[str] = Counter()
+    for text in sorted(counts, key=lambda text: (-counts[text], text)):
+        value = cleaned(text) if plain_number(text) is None else normalised(text)
+        first_of.setdefault(value, text)
+        same_value[text] = value
+        rows[value] += counts[text]
+    same_word = merged(rows)[0]
+    return {text: first_of[same_word.get(value, value)] for text, value in same_value.items()}
+
+
+def in_order(name_of: Mapping[str, str]) -> list[str]:
+    """Sorts the names of the groups. If spellings vary, chance has chosen their case, so it does not count."""
+    names = sorted(set(name_of.values()))
+    return names if len(names) == len(name_of) else sorted(names, key=folded)
