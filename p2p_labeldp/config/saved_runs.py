@@ -19,7 +19,7 @@ import msgspec
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.config import pixels, tolerated_loss
-from p2p_labeldp.config.clusters import Clusters, minimum_for_groups
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE, Clusters, minimum_for_groups
 from p2p_labeldp.config.data import Data
 from p2p_labeldp.config.fields import dotted
 from p2p_labeldp.config.origins import GIVEN, ValueOrigin, flat
@@ -269,7 +269,8 @@ def _without_defaults(
     usual = Config(data=Data(name="any"), clusters=Clusters(size=config.clusters.size))
     defaults = msgspec.json.decode(msgspec.json.encode(usual))
     defaults["data"]["name"] = defaults["clusters"]["size"] = None  # the size was needed only for its minimum
-    if config.data.groups is not None:
+    is_private = result is not None and result.seed is None
+    if config.data.groups is not None and not (is_private and config.clusters.minimum_size == USUAL_MINIMUM_SIZE):
         defaults["clusters"]["minimum_size"] = minimum_for_groups(config.policy.minimum_size)
     if config.clusters.pixels:
         defaults["clusters"]["count"] = pixels.default_count(config)

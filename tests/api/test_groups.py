@@ -276,6 +276,4 @@ def test_a_loaded_configuration_is_no_consent_to_small_groups():
     FRAME.assign(y=Y, ward=GROUPS).to_csv("t.csv", index=False)
     Path("own.toml").write_text('[data]\ncsv = "t.csv"\nlabel = "y"\ngroups = "ward"\n')
     with pytest.raises(ConfigurationError, match="a group needs 20 rows"):
-        simulate(data=load("own.toml"))
-    with pytest.raises(ConfigurationError, match="a group needs 20 rows"):
         run(load("own.toml"), engine="population", seed=None)

@@ -23,10 +23,12 @@ from support.settings.stopped_calls import FIELDS, outcome_of, values_of
 
 from p2p_labeldp.common_settings import PEERS, QUORUM, SETTINGS
 from p2p_labeldp.config import conflicts, resolver, uses
+from p2p_labeldp.config.clusters import USUAL_MINIMUM_SIZE
 from p2p_labeldp.config.entry_points import ENTRY_POINTS
 from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.defaults import LOSS_IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms import kinds
 
 SAVED = "saved"
 MINIMUM = "clusters.minimum_size"
@@ -75,6 +77,9 @@ def expected_values(entry, route, found):
     has_typed_minimum = MINIMUM in route.typed or "policy.minimum_size" in route.typed
     if entry.command == "deploy" and config.clusters.size and not has_typed_minimum:
         values[MINIMUM] = max(values[MINIMUM], found[MINIMUM])  # it raises the minimum, for a smaller delta
+    is_private_run = entry.name in ("run", "run()", "simulate()") and config.data.groups is not None
+    if is_private_run and MINIMUM not in given and kinds.named(config.mechanism.kind).uses_clusters:
+        values[MINIMUM] = max(values[MINIMUM], USUAL_MINIMUM_SIZE)
     if (
         isinstance(entry, entries.Command)
         and entry.command == "learner"

@@ -296,7 +296,7 @@ def test_a_real_round_does_not_open_with_two_values(frame, monkeypatch, argument
 @pytest.mark.parametrize("release", [simulate, release_labels])
 def test_groups_below_a_given_minimum_are_refused(frame, release, recwarn):
     rows = {"X": frame[["age", "income"]], "y": frame.ill, "groups": frame.height > 0}
-    with pytest.raises(ConfigurationError, match="groups are not merged"):
+    with pytest.raises(ConfigurationError, match="a group needs 60 rows"):
         release(**rows, minimum_size=60)
     assert not any("minimum_size has no effect" in str(warning.message) for warning in recwarn)
     release(**rows, minimum_size=20)
