@@ -11,7 +11,7 @@ from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.auditing import audit as audits
-from p2p_labeldp.auditing import caveats, contract, pools, ranges
+from p2p_labeldp.auditing import caveats, contract, pools, ranges, verdicts
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.epsilon_estimates.umbrella import STEPS, check_steps
 from p2p_labeldp.config import unused_keys
@@ -51,7 +51,9 @@ class AuditResult(Tabular):
         epsilon_lower: Lower bound on epsilon at ``delta``, which holds with the stated confidence.
         confidence: Confidence of the lower bound, and of the interval.
         delta: Delta of the lower bound.
-        verdict: ``pass`` or ``fail``: whether the rounds have the distribution and epsilon that they should have.
+        verdict: ``pass`` if the rounds have the distribution and the epsilon of resampling. ``not refuted`` if only
+            ``epsilon_lower`` has tested the stated epsilon, which may still be false. ``unclear`` if no check has
+            failed but that means little, and ``fail`` if one has.
         conformance: P-value of each test.
         threshold: P-value below which a test fails.
         failed: Names of the tests that failed.
@@ -70,8 +72,8 @@ class AuditResult(Tabular):
         engine: Engine of the rounds. ``population`` computes them with arrays, and runs no peer.
         adversary: The rule that real peers ran, ``malicious`` or ``curious``; None without real peers.
         small_clusters: Number of clusters of four that real peers ran after the trials, to check rare cases.
-        caveat: The reason, if the verdict ``pass`` means little, for example because the trials were too few to find a
-            fault. ``audit`` then also warns.
+        caveat: The reason, if the verdict is ``unclear``, for example that the trials were too few to find a fault.
+            ``audit`` then also warns.
 
     Example:
         >>> from p2p_labeldp import audit
@@ -108,11 +110,12 @@ class AuditResult(Tabular):
 
     def __repr__(self) -> str:
         record = asdict(self) | {"contract": self.contract or {}}
+        record |= verdicts.decided(record, has_tests=bool(self.conformance))  # an old pickle has only two verdicts
         return layout.as_text(audit_answer.audited(record, failed=self.failed, threshold=self.threshold), width=80)
 
 
 def _with_warnings[**P](function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
-    """Decorator that warns of ignored arguments, and of a verdict that means little. The command has its own words."""
+    """Decorator that warns of ignored arguments, and of an unclear verdict. The command has its own words."""
 
     @functools.wraps(function)
     def warning(*args: P.args, **kwargs: P.kwargs) -> AuditResult:
@@ -339,10 +342,11 @@ def _of_samples(
     else:
         record = variant_audit.audited(cluster, own)
     if checked.broken:
-        record |= {"verdict": "fail", "caveat": None, "failed": sorted({*record["failed"], *checked.broken})}
+        record |= {"verdict": "fail", "failed": sorted({*record["failed"], *checked.broken})}
     return record | {"contract": checked.clauses, "claim": kinds.CLAIMED.format(code.name)}
 
 
 def _result(record: dict[str, Any]) -> AuditResult:
+    record = record | verdicts.decided(record, has_tests=bool(record["conformance"]))
     wanted = {name: record[name] for name in AuditResult.__dataclass_fields__ if name in record}
     return AuditResult(**{**wanted, "failed": tuple(record["failed"])})

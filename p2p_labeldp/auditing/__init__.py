@@ -17,12 +17,14 @@ dummy_calls        checks the cover traffic of real peers
 eavesdropper       tries to tell real calls from dummy calls by their order, number and nonces
 seeded_choices     compares the choices of real peers with the random words that they were given
 hypothesis_tests   the individual distribution tests
+report_order       tests that all members report alike, if a mechanism does not show whom they select
 shared_randomness  tests for random choices that peers, clusters, rounds or purposes share
 p_values           p-values that hold for any number of observations
 mechanism          interface of users' mechanisms, and adapters that run them
 learned_attack     a lower bound for any mechanism, by an attack that is learned from its rounds
 contract           tests that every mechanism should pass
 noisy_counts       lower bound on the epsilon of a noisy count
+verdicts           whether an audit has failed, is unclear, has not refuted a claim, or has passed
 caveats            when it means little that no check has failed
 ranges             checks of numbers given to an audit
 

@@ -5,7 +5,8 @@ The audit does not know how the rounds are made. It gets a function that returns
 offer both.
 """
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -45,6 +46,13 @@ class Audit:
     def verdict(self) -> ConformanceVerdict:
         """Whether the rounds passed the tests of their distribution. It does not depend on the bound on epsilon."""
         return self.conformance.verdict
+
+    def with_tests(self, further: Mapping[str, float]) -> Audit:
+        """Returns the audit with the p-values of ``further`` tests. One that has failed before stays failed."""
+        p_values = dict(self.conformance.p_values)
+        for name, p_value in further.items():
+            p_values[name] = min(p_value, p_values.get(name, 1.0))
+        return replace(self, conformance=replace(self.conformance, p_values=p_values))
 
     def record(self) -> dict[str, Any]:
         """Returns plain values for JSON."""

@@ -10,6 +10,8 @@ from p2p_labeldp.auditing.lower_bound import LowerBound, lower_bound
 
 NO_EPSILON = "there is no finite epsilon to check, so nothing shows that labels are protected"
 ABOVE_STATED = "the measurement is above the stated epsilon"
+BELOW_RESAMPLING = "the reports are like those of resampling, whose epsilon is above the stated one"
+TOO_WIDE = "the interval is too wide to confirm epsilon; use more {}"
 MAY_BE_INFINITE = "the measurement does not rule out an infinite epsilon"
 FEW_FLIPS = "the trials show too few flips to confirm the flip probability; use more trials"
 FEW_TRIALS = "the trials are too few to refute so large an epsilon, even if the true labels were released"

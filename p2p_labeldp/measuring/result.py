@@ -1,10 +1,11 @@
 """What ``measure`` returns: a result that a notebook shows as a table."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
-from p2p_labeldp.measuring.output import figures, printed_answer, verdicts
+from p2p_labeldp.measuring.output import figures, printed_answer
 from p2p_labeldp.measuring.record import MeasureRecord
+from p2p_labeldp.measuring.row import columns, with_verdict
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.tabular import Tabular
 
@@ -26,8 +27,12 @@ class MeasureResult(MeasureRecord, Tabular):
         (1, 'pass')
     """
 
+    def _shown(self) -> MeasureRecord:
+        """Returns the record with today's verdicts, which a pickle of an earlier version lacks."""
+        return replace(self, rows=tuple(map(with_verdict, self.rows)))
+
     def _rows(self) -> list[dict[str, Any]]:
-        return [verdicts.columns_with_verdict(row) for row in self.rows]
+        return [columns(row) for row in self._shown().rows]
 
     def plot(self, ax: Any = None) -> Any:
         """Draws the calculated and the measured epsilon against the cluster size, and returns the Matplotlib axes.
@@ -35,14 +40,14 @@ class MeasureResult(MeasureRecord, Tabular):
         Args:
             ax: Axes to draw on, which keep your style. Default: those of a new figure of ``pyplot``.
         """
-        return figures.epsilon_panel(self, axes=ax)
+        return figures.epsilon_panel(self._shown(), axes=ax)
 
     def figure(self) -> Any:
         """Returns the Matplotlib figure that the command ``measure`` saves."""
-        return figures.detailed(self.rows, self.data)
+        return figures.detailed(self._shown().rows, self.data)
 
     def _repr_html_(self) -> str:
-        return printed_answer.for_notebook(self)
+        return printed_answer.for_notebook(self._shown())
 
     def __repr__(self) -> str:
-        return printed_answer.for_python(self)
+        return printed_answer.for_python(self._shown())

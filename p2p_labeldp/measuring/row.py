@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from p2p_labeldp.auditing import verdicts
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.results import json_text
 
@@ -32,7 +33,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
 
     The texts describe resampling. Another mechanism has the epsilons that it states, and null in the fields
     that only resampling has. If it states none, ``epsilon`` is infinite.
-    Its ``verdict`` is ``fail`` if ``epsilon_lower`` is above ``epsilon``.
+    Its ``verdict`` is ``fail`` if ``epsilon_lower`` is above ``epsilon``, and at best ``not refuted`` otherwise.
 
     Example:
         >>> from p2p_labeldp import measure
@@ -81,9 +82,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     mechanism: str
     """Name and digest of the user's mechanism that was measured in place of an engine; a key; or empty."""
     verdict: str
-    """``fail`` if a check failed, or the estimate is far above ``epsilon``; otherwise ``pass``. ``measure.csv`` and
-    ``frame()`` have ``unclear`` in place of ``pass`` if there is a ``caveat``, or if the interval is too wide or lies
-    above ``epsilon``."""
+    """``pass``, ``not refuted``, ``unclear`` or ``fail``, as in ``AuditResult``."""
     least_p_value: float | None
     """Smallest p-value of the conformance tests."""
     accuracy: float | None
@@ -153,7 +152,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     small_clusters: int = 0
     """Number of clusters of four that real peers ran after the trials, to check rare cases; 0 for given ``trials``."""
     caveat: str | None = None
-    """The reason, if the verdict ``pass`` means little, for example because the trials were too few to find a fault."""
+    """The reason, if the verdict is ``unclear``, for example that the trials were too few to find a fault."""
     accuracy_majority: float | None = None
     """Mean accuracy of always predicting the most frequent class of the held-out rows; null without an accuracy."""
     accuracy_runs: tuple[float, ...] | None = None
@@ -173,6 +172,18 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """AUC of each run that has one, for paired comparisons of sizes; null in rows of versions before 0.12.0."""
     colluder_epsilon: float | None = None
     """Epsilon against the learner with one colluding member, at the same ``delta`` as ``epsilon``."""
+    resampling_epsilon_lower: float | None = None
+    """For a user's class with ``sample``, the ``epsilon_lower`` of built-in resampling under the same attack, with the
+    same trials and ``delta``. Resampling has the ``flip_probability``, or if that is null, the one that the settings
+    give it. Null if the class has passed the tests of resampling itself."""
+    resampling_epsilon: float | None = None
+    """The exact epsilon of that resampling; null with more than two classes."""
+
+
+def with_verdict(row: Row) -> Row:
+    """Returns the row with the verdict that follows from its figures. Earlier versions saved only two verdicts."""
+    decided = verdicts.decided(msgspec.structs.asdict(row), has_tests=row.least_p_value is not None)
+    return msgspec.structs.replace(row, **decided)
 
 
 def is_resampling(row: Row) -> bool:

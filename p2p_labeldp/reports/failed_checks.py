@@ -29,6 +29,7 @@ FINDINGS = {
     "serial_ones": "the reports of a round depend on those of the round before",
     "flip_apart_from_mate": "a peer's selection depends on whether it flipped",
     "joint": "a peer's report depends on its own label more than resampling allows",
+    "report_order": "some members report a label more often than others",
     "ones_given_flips": "the reports are no independent draws from the flipped labels",
     "pool_reports": "too many or too few members of the pool report",
     "ones_at_zero": _WRONG_COUNT,

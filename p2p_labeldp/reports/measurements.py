@@ -62,6 +62,14 @@ def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
     return lines | ({"attack": record["attack"]} if is_learned else {})
 
 
+def unconfirmed(stated: float, *, lower_bound: float) -> str:
+    """Returns the finding of the verdict ``not refuted``."""
+    return (
+        f"the attack shows only that epsilon is at least {places_down(lower_bound)}. That neither refutes nor confirms"
+        f" the stated {places_up(stated)}"
+    )
+
+
 def contradiction(record: Mapping[str, Any]) -> str | None:
     """Returns the ``refutation`` of an audit, if it has one."""
     return refutation(

@@ -9,9 +9,9 @@ PARAMETERS = {"mechanism": "masked_counts", "cluster_size": 20, "trials": 100_00
 
 
 @pytest.mark.medium
-def test_the_fewest_honest_members_pass_with_a_bound_near_epsilon():
+def test_the_fewest_honest_members_are_not_refuted_by_a_bound_near_epsilon():
     found = audit(**PARAMETERS)
-    assert found.verdict == "pass"
+    assert found.verdict == "not refuted"
     assert 0.9 < found.epsilon_lower <= 1
 
 

@@ -75,8 +75,17 @@ def test_engine_with_another_distribution_fails_the_verdict(capsys, monkeypatch)
 )
 def test_extreme_values_are_accepted(capsys, flip, more, zero):
     found = audited(capsys, "--cluster-size", "10", "--flip", flip, "--trials", "2000", *more)
-    assert found["verdict"] == "pass"
+    assert found["verdict"] == ("unclear" if flip == "0" else "pass")
     assert (found["epsilon_lower"] == 0) is zero
+
+
+@pytest.mark.medium
+def test_steps_that_the_audit_does_not_need_are_not_ignored_in_silence(capsys):
+    command = ["audit", "--cluster-size=4", "--trials=200", "--classes=3", "--quiet"]
+    assert main(command) == 0
+    assert not capsys.readouterr().err
+    assert main([*command, "--steps=20000"]) == 0
+    assert "--steps has no effect here" in capsys.readouterr().err
 
 
 def test_cluster_of_one_is_audited_at_a_given_delta(capsys):

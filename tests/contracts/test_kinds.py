@@ -174,7 +174,8 @@ def test_each_mechanism_of_the_table_works_at_each_entry_point(key, add_file, ca
     else:
         audited = json.loads(printed(capsys, *AUDIT, "--mechanism", key))
         [row] = json.loads(printed(capsys, *MEASURE, "--mechanism", key))["rows"]
-        assert [(found["verdict"], found["claim"]) for found in (audited, row)] == [("pass", None)] * 2
+        verdict = "unclear" if key in ("resampling", "none") else "not refuted"  # too few flips, or no epsilon
+        assert [(found["verdict"], found["claim"]) for found in (audited, row)] == [(verdict, None)] * 2
         assert float(row["epsilon"]) == epsilon
         assert (row["flip_probability"] is None) == (key != "resampling")
     if key == "none":
@@ -282,13 +283,13 @@ def test_a_faulty_mechanism_is_refused_in_one_line(capsys, name, line):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "verdict"), [("Mine", "pass"), ("Spends", "fail")])
+@pytest.mark.parametrize(("name", "verdict"), [("Mine", "not refuted"), ("Spends", "fail")])
 def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdict):
     for command in (AUDIT, MEASURE):
         words = [word for word in command if word != "--json"]
         assert main(replacing(words, ["--trials", "300", "--mechanism", f"mine.py:{name}"])) == int(verdict == "fail")
         shown = capsys.readouterr().out
-        assert f"Verdict  {verdict.title()}ed" in shown
+        assert f"Verdict  {verdict.capitalize()}" in shown
         assert "0.00e" not in shown  # delta is 0
         assert ("the stated epsilon 1.000 does not hold" in shown) == (verdict == "fail")
         assert kinds.CLAIMED.format(name) in shown

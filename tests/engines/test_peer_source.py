@@ -130,7 +130,7 @@ def test_the_commands_take_the_virtual_engine(capsys, tmp_path, monkeypatch):
     monkeypatch.setattr(LongStep, "update", lambda _step, text, _share=None: shown.append(text))
     asked = ["--engine", "virtual", "--peers", "32", "--json"]
     assert main(["audit", "--cluster-size", "8", "--flip", "0.1", "--trials", "10", *asked]) == 0
-    assert json.loads(capsys.readouterr().out)["verdict"] == "pass"
+    assert json.loads(capsys.readouterr().out)["failed"] == []
     assert [text for text in shown if text.startswith("round ")] == [f"round {number} of 3" for number in (1, 2, 3)]
     command = ["measure", "--set", "mechanism.flip_probability=0.1", "--set", "data.peers=6", *asked]
     command += ["--sizes", "8,16", "--trials", "3", "--out", str(tmp_path)]
@@ -139,7 +139,7 @@ def test_the_commands_take_the_virtual_engine(capsys, tmp_path, monkeypatch):
     assert [(row["engine"], row["peers"], row["trials"], row["counted"]) for row in rows] == [
         *(("virtual", 32, 4, 3), ("virtual", 32, 4, 3)),
     ]
-    assert [row["verdict"] for row in rows] == ["pass", "pass"]
+    assert [row["failed"] for row in rows] == [None, None]
     assert main(command) == 0
     assert "8, 16 measured already" in capsys.readouterr().err
     assert main(replacing(command, ["--peers", "24", "--sizes", "8"])) == 0

@@ -19,6 +19,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted
 from p2p_labeldp.measuring.output import figures, printed_answer, result_files
 from p2p_labeldp.measuring.result import MeasureResult
+from p2p_labeldp.measuring.row import plain, with_verdict
 from p2p_labeldp.reports.terminal import layout
 
 NO_MODELS = {"sizes": [8], "settings": {"data.peers": 6}, "steps": 0}
@@ -63,14 +64,14 @@ class ReleasesTrueLabels:
         ("--trials 500 --flip 1e-9 --steps 20000", caveats.MAY_BE_INFINITE),
     ],
 )
-def test_an_empty_audit_keeps_its_verdict_and_status_but_says_that_it_is_unclear(capsys, options, caveat):
+def test_an_empty_audit_keeps_its_status_but_says_that_it_is_unclear(capsys, options, caveat):
     steps = [] if "--steps" in options else ["--steps", "0"]
     command = ["audit", "--cluster-size", "8", "--quiet", *steps, *options.split()]
     assert main(command) == 0
     assert words_of(capsys.readouterr().out).endswith(f"Verdict Unclear: no check failed, but {caveat}.")
     assert main([*command, "--json"]) == 0
     record = json.loads(capsys.readouterr().out)
-    assert (record["verdict"], record["caveat"]) == ("pass", caveat)
+    assert (record["verdict"], record["caveat"]) == ("unclear", caveat)
 
 
 @pytest.mark.medium
@@ -80,7 +81,7 @@ def test_an_empty_audit_keeps_its_verdict_and_status_but_says_that_it_is_unclear
 def test_code_without_privacy_fails_or_has_a_caveat_at_any_number_of_trials(mechanism, size):
     trials = [round(2 * 1.4**step) for step in range(18)]
     audits = [p2p_labeldp.audit(cluster_size=size, mechanism=mechanism, trials=count, steps=0) for count in trials]
-    assert (audits[0].verdict, audits[-1].verdict) == ("pass", "fail")
+    assert (audits[0].verdict, audits[-1].verdict) == ("unclear", "fail")
     assert all((found.verdict == "fail") != bool(found.caveat) for found in audits)
 
 
@@ -94,7 +95,7 @@ def test_python_warns_of_a_mechanism_that_states_no_epsilon():
 def test_a_measurement_above_the_stated_epsilon_is_no_clear_pass():
     with warnings.catch_warnings(record=True, action="always") as warned:
         found = p2p_labeldp.audit(cluster_size=64, mechanism=planted_faults.SometimesTrue, trials=20_000)
-    assert (found.verdict, found.caveat, len(warned)) == ("pass", caveats.ABOVE_STATED, 1)
+    assert (found.verdict, found.caveat, len(warned)) == ("unclear", caveats.ABOVE_STATED, 1)
 
 
 @pytest.mark.medium
@@ -124,8 +125,12 @@ def verdict_on(*rows):
     return words_of(layout.as_text([printed_answer.verdict(rows)])).removeprefix("Verdict ")
 
 
+def changed(row, **fields):
+    return with_verdict(msgspec.structs.replace(row, **fields))
+
+
 def with_interval(row, low, high):
-    return msgspec.structs.replace(row, epsilon_measured=low, epsilon_measured_low=low, epsilon_measured_high=high)
+    return changed(row, epsilon_measured=low, epsilon_measured_low=low, epsilon_measured_high=high)
 
 
 @pytest.mark.medium
@@ -135,24 +140,27 @@ def test_a_measurement_agrees_only_if_every_size_has_a_narrow_interval(row):
     assert verdict_on(narrow, row).startswith("Passed: ")
     for low, high in (0.0, math.inf), (0.1, 3.0):
         assert verdict_on(narrow, with_interval(row, low, high)).startswith("Unclear: ")
+        assert verdict_on(with_interval(row, 0.1, 0.2), with_interval(row, low, high)).startswith("Unclear: ")
     assert not verdict_on(with_interval(row, math.nan, math.nan)).startswith(("Agrees", "Passed"))
 
 
 @pytest.mark.medium
 @pytest.mark.usefixtures("without_figure_files")
-def test_the_saved_table_says_pass_only_where_the_screen_does_not_warn(row, tmp_path):
+def test_the_screen_json_and_the_saved_table_have_the_same_verdict(row, tmp_path):
     pytest.importorskip("pandas")
     narrow = with_interval(row, 0.8, 0.9)
     cases = [
         (narrow, "Agrees", "pass"),
         (with_interval(row, 0.1, 0.2), "Passed", "pass"),
-        (msgspec.structs.replace(narrow, caveat=caveats.FEW_FLIPS), "Unclear", "unclear"),
+        (changed(narrow, caveat=caveats.FEW_FLIPS), "Unclear", "unclear"),
         (with_interval(row, 0.1, 3.0), "Unclear", "unclear"),
-        (with_interval(row, 0.9, 1.0), "Does not agree", "unclear"),
-        (msgspec.structs.replace(with_interval(row, 0.1, 3.0), verdict="fail", failed="epsilon"), "Failed", "fail"),
+        (with_interval(row, 0.9, 1.0), "Unclear", "unclear"),
+        (changed(row, least_p_value=None), "Not refuted", "not refuted"),
+        (changed(with_interval(row, 0.1, 3.0), verdict="fail", failed="epsilon"), "Failed", "fail"),
     ]
     for one, on_screen, in_table in cases:
         assert verdict_on(one).startswith(on_screen)
+        assert plain(one)["verdict"] == in_table
         result_files.write([one], tmp_path)
         with (tmp_path / "measure.csv").open(encoding="utf-8-sig") as file:
             assert [saved["verdict"] for saved in csv.DictReader(file)] == [in_table]

@@ -70,11 +70,12 @@ def test_a_fault_of_the_malicious_rule_alone_is_found_by_default(fault, check):
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:no check failed, but the interval is too wide")
 def test_the_curious_rule_does_not_show_such_a_fault_and_correct_peers_give_the_same_numbers_under_both():
     with faulty_peers.planted("SelectsTheFirst"):
         curious = p2p_labeldp.audit(**SMALL, adversary="curious")
     malicious = p2p_labeldp.audit(**SMALL)
-    assert (curious.verdict, curious.adversary, curious.engine) == ("pass", "curious", "virtual")
+    assert (curious.failed, curious.adversary, curious.engine) == ((), "curious", "virtual")
     assert (malicious.conformance, malicious.epsilon_measured) == (curious.conformance, curious.epsilon_measured)
     assert "rounds real peers, malicious rule, virtual engine by flip rate " in words_of(repr(malicious))
 
@@ -205,8 +206,9 @@ def test_a_peer_that_is_silent_about_its_label_fails_on_a_perfect_network(monkey
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:no check failed, but the interval is too wide")
 def test_on_a_bad_network_an_audit_has_an_answer_although_no_cluster_is_complete(monkeypatch):
     without_reports(monkeypatch, lambda peer, labels: peer % 8 == 0)
     found = p2p_labeldp.audit(**SMALL, conditions={"delay": 0.01})
-    assert (found.verdict, found.epsilon_lower) == ("pass", 0.0)
+    assert (found.failed, found.epsilon_lower) == ((), 0.0)
     assert found.epsilon_measured_low < found.epsilon < found.epsilon_measured_high

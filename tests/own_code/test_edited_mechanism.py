@@ -62,7 +62,7 @@ def test_an_edit_of_another_file_is_measured(reference, parts, helper):
     write("mylib/edited.py" if reference.startswith("mylib") else "edited.py", **parts)
     Path("mylib").mkdir(exist_ok=True)
     Path(helper).write_text("share = 0.9")
-    assert verdict(reference) == verdict(reference) == "pass"
+    assert verdict(reference) == verdict(reference) == "not refuted"
     assert len(Path("sizes/measure.jsonl").read_text().splitlines()) == 1
     Path(helper).write_text("share = 0.0")
     assert verdict(reference) == "fail"
@@ -72,7 +72,7 @@ def test_an_edit_of_another_file_is_measured(reference, parts, helper):
 def test_a_module_that_python_has_imported_is_read_again_and_its_class_is_refused():
     write()
     old = importlib.import_module("edited").Mine
-    assert verdict("edited:Mine") == verdict(old) == "pass"
+    assert verdict("edited:Mine") == verdict(old) == "not refuted"
     write(first="share = 0.0")
     assert verdict("edited:Mine") == "fail"
     assert "Failed:" in str(audit(cluster_size=4, epsilon=1.0, trials=100, mechanism="edited:Mine", seed=1))

@@ -129,9 +129,9 @@ def audited(capsys, reference, *more):
 
 
 @pytest.mark.medium
-def test_a_correct_mechanism_passes_and_faulty_ones_are_detected(capsys, mine):
+def test_a_correct_mechanism_is_not_refuted_and_faulty_ones_are_detected(capsys, mine):
     right = audited(capsys, mine("Right"))
-    assert right["verdict"] == "pass"
+    assert right["verdict"] == "not refuted"
     assert 0.5 < right["epsilon_lower"] < 0.9  # exact: 0.87
     assert set(right) >= {"epsilon_lower", "confidence", "delta", "conformance", "verdict", "contract"}
     assert audited(capsys, mine("FlipsTooFew"))["verdict"] == "fail"
@@ -142,7 +142,7 @@ def test_a_correct_mechanism_passes_and_faulty_ones_are_detected(capsys, mine):
 
 @pytest.mark.slow
 def test_whole_rounds_show_faults_that_t_does_not(capsys, mine):
-    assert audited(capsys, mine("Shows"))["verdict"] == "pass"
+    assert audited(capsys, mine("Shows"))["verdict"] == "not refuted"
     found = audited(capsys, mine("SelfExcluded"))
     assert found["verdict"] == "fail"
     assert found["conformance"]["self_picks"] < 1e-9
@@ -152,7 +152,7 @@ def test_whole_rounds_show_faults_that_t_does_not(capsys, mine):
 @pytest.mark.slow
 def test_any_other_mechanism_is_checked_against_its_stated_guarantee(capsys, mine):
     found = audited(capsys, mine("Response"))
-    assert found["verdict"] == "pass"
+    assert found["verdict"] == "not refuted"
     assert 0.8 < found["epsilon_lower"] <= 1.0
     assert (found["delta"], found["conformance"]) == (0.0, {})
     caught = audited(capsys, mine("Overclaims"))
@@ -179,7 +179,7 @@ def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, 
         return json.loads(capsys.readouterr().out)["rows"]
 
     right = rows("Right")
-    assert [row["verdict"] for row in right] == ["pass"]
+    assert [row["verdict"] for row in right] == ["not refuted"]
     assert all(0 < row["epsilon_lower"] <= row["epsilon"] for row in right)
     assert all(row["mechanism"].startswith(mine("Right")) for row in right)
     assert all(0.9 < row["accuracy"] < row["accuracy_non_private"] for row in right)
@@ -220,7 +220,7 @@ def test_an_invalid_mechanism_is_refused_in_one_line(capsys, mine, reference, li
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "verdict"), [("Local", "pass"), ("Triples", "fail")])
+@pytest.mark.parametrize(("name", "verdict"), [("Local", "not refuted"), ("Triples", "fail")])
 @pytest.mark.usefixtures("two_accuracy_runs")
 def test_any_other_mechanism_is_measured_against_its_stated_guarantee(mine, name, verdict):
     [row] = measure(mechanism=mine(name), sizes=[16], trials=4000).rows

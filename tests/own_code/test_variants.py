@@ -148,7 +148,7 @@ def test_measure_has_the_scores_of_simulate_and_the_epsilon_of_resampling():
     done = simulate("breast-cancer", cluster_size=16, flip=0.1, mechanism="v.py:Neighbour", seed=0)
     assert found.rows[0].accuracy_runs[0] == done.result.accuracy.private
     assert round(account(cluster_size=16, flip=0.1).epsilon, 2) == 0.84
-    assert re.search(r"resampling .*\n.* 0\.842 ", repr(found))
+    assert re.search(r"resampling +exact .*\n.* 0\.842 ", repr(found))
 
 
 @pytest.mark.medium

@@ -14,7 +14,7 @@ _CHECK = re.compile(
 def test_every_check_in_the_code_has_a_finding():
     sources = "".join(file.read_text(encoding="utf-8") for file in Path(auditing.__file__).parent.glob("*.py"))
     names = {first or second for first, second in _CHECK.findall(sources)}
-    assert names | {"outputs", "epsilon"} == set(failed_checks.FINDINGS)
+    assert names | {"outputs", "epsilon", "report_order"} == set(failed_checks.FINDINGS)
 
 
 def test_checks_with_the_same_finding_are_named_together_and_a_cause_comes_before_its_effects():

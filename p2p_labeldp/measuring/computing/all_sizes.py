@@ -14,7 +14,7 @@ from p2p_labeldp.measuring.computing.cluster_audit import silent
 from p2p_labeldp.measuring.computing.one_size import Playing, measure, with_new_accuracy
 from p2p_labeldp.measuring.computing.saved_rows import SavedRows
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.row import Row
+from p2p_labeldp.measuring.row import Row, with_verdict
 from p2p_labeldp.user_io.remedies import remedy, with_options
 
 _AFTER_DEAD_WORKER = remedy(
@@ -103,4 +103,4 @@ def _row_of(
 def finished(question: MeasureSettings, *, sizes: Sequence[int], kept: SavedRows) -> list[Row]:
     """Returns the rows of those sizes that are saved, smallest first."""
     saved = kept.answers(question)
-    return [colluder.completed(question, saved[size]) for size in sorted(saved) if size in sizes]
+    return [with_verdict(colluder.completed(question, saved[size])) for size in sorted(saved) if size in sizes]

@@ -10,10 +10,11 @@
 | any other mechanism | an attack that is learned from its rounds | none |
 
 A user's class with ``sample`` can be either the first or the last kind, and ``variant_audit`` finds out which.
+
+The ``verdict`` of a record says only whether a check has failed. ``auditing.verdicts`` decides the one that users see.
 """
 
 import itertools
-import math
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from typing import Any
@@ -34,7 +35,6 @@ from p2p_labeldp.auditing.lower_bound import LowerBound, lower_bound
 from p2p_labeldp.auditing.mechanism import CHUNK, AuditedMechanism, Sampler
 from p2p_labeldp.auditing.noisy_counts import audit_count
 from p2p_labeldp.auditing.observations import Array, DrawsOnes, DrawsRounds
-from p2p_labeldp.auditing.peer_checks import PeerRounds
 from p2p_labeldp.engines import population_source
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.engines.population_source import PoolSource
@@ -100,7 +100,7 @@ class ClusterAudit:
         record |= {**estimate.record(), "epsilon": exact, "pool": self.pool, **audit.record()}
         if estimate.certain > exact:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
-        return audit, with_caveat(record, caveat)
+        return audit, record | {"caveat": caveat}
 
     def _of_arrays(self, flip: float, delta: float) -> _Findings:
         if self.pool is None:
@@ -165,7 +165,7 @@ class ClusterAudit:
             estimate = EpsilonEstimate(no_interval=str(reason))
 
         # after the estimate, which then still shows how much a wrong flip probability reveals
-        audit = _with_checks_of_peers(audit, seen)
+        audit = audit.with_tests(peer_checks.p_values(seen))
         if not seen.has_reports and not audit.conformance.failed:
             raise ConfigurationError(
                 f"no peer reported in {rows} trials, so there is nothing to audit; use more trials, or lose fewer"
@@ -175,7 +175,7 @@ class ClusterAudit:
         caveat = caveats.FEW_FLIPS if estimate.no_interval else None
         if self.small_clusters:
             rare_cases = small.observe(small_clusters.labels(self.small_clusters))
-            audit = _with_checks_of_peers(audit, rare_cases)
+            audit = audit.with_tests(peer_checks.p_values(rare_cases))
             if not rare_cases.has_reports:
                 caveat = caveat or caveats.NO_RARE_CASES
         if not peer_checks.ON_ANY_NETWORK.issubset(audit.conformance.p_values):
@@ -212,7 +212,7 @@ class ClusterAudit:
         if lower_bound(audit.bound.tally, delta=delta, confidence=1 - SIGNIFICANCE).epsilon_lower > stated:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
         record["no_interval"] = "an estimate needs two classes"
-        return audit, with_caveat(record, self._caveat_of_plain_rounds(audit, flip))
+        return audit, record | {"caveat": self._caveat_of_plain_rounds(audit, flip)}
 
     def _count_reports(
         self, code: AuditedMechanism, neighbours: Array, counts_of: Callable[[Array], Array]
@@ -269,6 +269,11 @@ class ClusterAudit:
             progress=self.progress,
         )
 
+    def attacked_resampling(self, flip: float, classes: int, delta: float) -> LowerBound:
+        """Returns the bound of ``attacked`` for built-in resampling, to set beside that of a variant."""
+        renamed = replace(self, progress=lambda text: self.progress(f"resampling: {text}"))
+        return renamed.attacked(self._engine(flip, classes=classes), delta)[0]
+
     def _noisy_counts(self, mechanism: MaskedCounts, honest: int | None) -> Callable[[int, int], npt.NDArray[np.int64]]:
         """Returns a function that adds the noise of the honest members to a true count, as peers draw it."""
         group = mechanism.group(self.size)
@@ -307,32 +312,9 @@ def _check_against_bound(estimate: EpsilonEstimate, audit: audits.Audit) -> None
         raise NoInterval("plain rounds prove a larger epsilon than this method found")
 
 
-def _with_checks_of_peers(audit: audits.Audit, seen: PeerRounds) -> audits.Audit:
-    """Adds the exact checks of some rounds of real peers. A check that has failed in other rounds stays failed."""
-    p_values = dict(audit.conformance.p_values)
-    for name, p_value in peer_checks.p_values(seen).items():
-        p_values[name] = min(p_value, p_values.get(name, 1.0))
-    return replace(audit, conformance=replace(audit.conformance, p_values=p_values))
-
-
 def judged(bound: LowerBound, stated: float | None) -> dict[str, Any]:
     """Returns the record of a lower bound. Its verdict is ``fail`` if the bound is above the ``stated`` epsilon."""
     is_refuted = stated is not None and bound.epsilon_lower > stated
     record: dict[str, Any] = asdict(bound) | {"epsilon": stated, "conformance": {}, "threshold": 1 - bound.confidence}
     record |= {"verdict": "fail" if is_refuted else "pass", "failed": ["epsilon"] if is_refuted else []}
-    return with_caveat(record, None if stated is None else caveats.of_bound(bound, stated))
-
-
-def with_caveat(record: dict[str, Any], about_power: str | None) -> dict[str, Any]:
-    """Adds the key ``caveat``, which says why a verdict ``pass`` means little. ``about_power`` is from ``caveats``."""
-    stated = record["epsilon"]
-    lowest_measured = max(record["epsilon_lower"], record.get("epsilon_measured_low") or 0.0)
-    if record["verdict"] == "fail":
-        caveat = None
-    elif stated is None or math.isinf(stated):
-        caveat = caveats.NO_EPSILON
-    elif lowest_measured > stated:
-        caveat = caveats.ABOVE_STATED
-    else:
-        caveat = about_power
-    return record | {"caveat": caveat}
+    return record | {"caveat": None if stated is None else caveats.of_bound(bound, stated)}

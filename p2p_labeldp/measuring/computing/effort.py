@@ -32,7 +32,8 @@ def _audit_seconds(settings: MeasureSettings, size: int) -> float:
     if settings.kind is not None:
         return _SECONDS_A_TRIAL * trials
     steps = settings.steps if settings.classes == 2 else 0
-    return _SECONDS_A_LABEL * size * trials + _SECONDS_A_STEP * steps
+    attacks = 1 if settings.code is None else 2  # resampling is attacked beside a variant
+    return _SECONDS_A_LABEL * size * trials * attacks + _SECONDS_A_STEP * steps
 
 
 def _rows(settings: MeasureSettings) -> int:

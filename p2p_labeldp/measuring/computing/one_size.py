@@ -16,7 +16,7 @@ import numpy as np
 
 from p2p_labeldp import experiment
 from p2p_labeldp._version import __version__
-from p2p_labeldp.accounting import published_bounds, shuffle
+from p2p_labeldp.accounting import cluster, published_bounds, shuffle
 from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.auditing.audit import default_delta
 from p2p_labeldp.config import config_hash
@@ -29,7 +29,7 @@ from p2p_labeldp.experiment import shared_work
 from p2p_labeldp.measuring.computing import colluder, model_quality, suggested_run, variant_audit
 from p2p_labeldp.measuring.computing.cluster_audit import ClusterAudit, silent
 from p2p_labeldp.measuring.computing.settings import MeasureSettings, planned_flip
-from p2p_labeldp.measuring.row import OF_MODELS, TOO_FEW_ROWS, Row
+from p2p_labeldp.measuring.row import OF_MODELS, TOO_FEW_ROWS, Row, with_verdict
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.own_code import own_mechanism
@@ -68,7 +68,7 @@ def measure(
         "failed": " ".join(record["failed"]) or None,
     }
     values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
-    return colluder.completed(question, Row(**values))
+    return with_verdict(colluder.completed(question, Row(**values)))
 
 
 def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[str], None] = silent) -> Row:
@@ -78,7 +78,7 @@ def with_new_accuracy(settings: MeasureSettings, row: Row, progress: Callable[[s
     renewed = msgspec.structs.replace(row, **{name: record.get(name) for name in OF_MODELS})
     if settings.divides_equal_rows(size):  # only the version shows that these models are not those of undivided rows
         renewed = msgspec.structs.replace(renewed, version=__version__)
-    return colluder.completed(settings, renewed)
+    return with_verdict(colluder.completed(settings, renewed))
 
 
 def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str], None]) -> ClusterAudit:
@@ -134,7 +134,21 @@ def _of_variant(settings: MeasureSettings, audit: ClusterAudit, planned: float) 
         record["epsilon"] = math.inf
     if record["is_resampling"] and record["delta"] == default_delta(audit.size):
         assert flip is not None
-        record |= _other_epsilons_of_resampling(settings, audit, flip)
+        return record | _other_epsilons_of_resampling(settings, audit, flip)
+    return record | _beside_variant(audit, planned if flip is None else flip, settings.classes, record["delta"])
+
+
+def _beside_variant(audit: ClusterAudit, flip: float, classes: int, delta: float) -> dict[str, Any]:
+    """Returns the fields about resampling in place of a variant.
+
+    An attack finds only a part of epsilon, so a variant's bound can be below the exact epsilon of resampling although
+    it leaks more. Therefore resampling gets the same attack.
+    """
+    if not 0 <= flip <= 1 - 1 / classes:  # a class can give its attribute any value
+        return {}
+    record = {"resampling_epsilon_lower": audit.attacked_resampling(flip, classes, delta).epsilon_lower}
+    if classes == 2:
+        record["resampling_epsilon"] = cluster.epsilon(cluster_size=audit.size, flip_probability=flip, delta=delta)
     return record
 
 

@@ -227,6 +227,8 @@ class MeasureSettings:
         """Returns whether the version and the trials of a saved row are good enough for these settings."""
         if self.code and row.version not in _LEARNING_VERSIONS:
             return False
+        if self.code and self.kind is None and row.version != __version__:
+            return False  # it lacks the test of the reports' order, and the bound of resampling
         # Version 0.10.0 computed the same from arrays, by default with ``TRIALS``. It checked less of real peers.
         if row.version not in _SAME_AUDITS and (row.version != "0.10.0" or self.has_peers):
             return False

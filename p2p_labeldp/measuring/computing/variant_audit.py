@@ -7,7 +7,7 @@ Every class gets the learned attack, and fails if the bound is above its claim. 
 | no ``epsilon`` and no ``flip_probability`` | none | do not run |
 | only ``epsilon`` | that epsilon | do not run |
 | only ``flip_probability`` | it is resampling, and has the epsilon of that | must pass |
-| both | that epsilon | only decide whether it gets an estimate |
+| both | that epsilon | only decide whether it gets an estimate, without which it cannot pass |
 
 Umbrella sampling looks where resampling leaks most. On another mechanism its estimate would be too small and yet look
 precise, so a class gets it only if it passes these tests, and if the learned attack has not found more.
@@ -20,9 +20,10 @@ import numpy as np
 
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing import audit as audits
+from p2p_labeldp.auditing import caveats, report_order
 from p2p_labeldp.auditing.lower_bound import LowerBound, lower_bound
 from p2p_labeldp.auditing.mechanism import AuditedMechanism, RoundSampler, ShowsRounds, claim_of
-from p2p_labeldp.measuring.computing.cluster_audit import ClusterAudit, judged, with_caveat
+from p2p_labeldp.measuring.computing.cluster_audit import ClusterAudit, judged
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.own_code import own_mechanism
 
@@ -46,12 +47,15 @@ def audited(settings: ClusterAudit, own: AuditedMechanism) -> dict[str, Any]:
     source = RoundSampler(mechanism=own, cluster_size=settings.size, rng=rng)
     settings.progress("comparing with resampling")
     plain = settings.of_plain_rounds(source.ones, source.rounds, flip, delta)
+    order = report_order.p_value(own, cluster_size=settings.size, rng=rng)
+    plain = plain.with_tests({"report_order": order})
     bound, is_learned = _better_of(bound, plain.bound)
     if not is_learned:
         unlike_resampling["attack"] = attack = _ATTACK_ON_RESAMPLING
     claims_resampling = claim_of(own, settings.size)[0] is None
+    exact = cluster.epsilon(cluster_size=settings.size, flip_probability=flip, delta=delta)
     if claims_resampling:
-        stated = cluster.epsilon(cluster_size=settings.size, flip_probability=flip, delta=delta)
+        stated = exact
     record = judged(bound, stated)
     if plain.conformance.failed:
         return record | unlike_resampling | (_failure_as_resampling(record, plain, own) if claims_resampling else {})
@@ -62,7 +66,11 @@ def audited(settings: ClusterAudit, own: AuditedMechanism) -> dict[str, Any]:
     if stated is not None and estimate.certain > stated:
         record |= {"verdict": "fail", "failed": ["epsilon"]}
     record["is_resampling"] = claims_resampling and record["verdict"] == "pass"
-    return with_caveat(record, caveat if claims_resampling else record["caveat"])
+    if stated is not None and stated < exact:
+        caveat = caveats.BELOW_RESAMPLING
+    elif estimate.no_interval:  # only the bound has tested the claim
+        caveat = caveat or record["caveat"]
+    return record | {"caveat": caveat}
 
 
 def _claim_at(settings: ClusterAudit, own: AuditedMechanism) -> tuple[float | None, float]:
@@ -94,5 +102,5 @@ def _failure_as_resampling(record: dict[str, Any], plain: audits.Audit, own: Aud
     if set(_COUNTS) & set(tests.failed):
         p_values.pop("serial_ones", None)
     named = [name for name in tests.failed if name in p_values] if isinstance(own, ShowsRounds) else ["conformance"]
-    failure = {"verdict": "fail", "failed": [*record["failed"], *named], "caveat": None}
+    failure = {"verdict": "fail", "failed": [*record["failed"], *named]}
     return failure | {"conformance": p_values, "threshold": tests.threshold}

@@ -35,7 +35,8 @@ class Band:
         runs_without_model: Number of them that gave no model.
         runs_without_auc: Number of them that gave a model, but no AUC.
         is_variant: Whether it is a user's mechanism to which the formulas of resampling do not apply.
-        of_resampling: Exact epsilon of plain resampling with the flips of such a variant, if these are known.
+        of_resampling: Exact epsilon of plain resampling in place of such a variant.
+        measured_of_resampling: Lower bound of that resampling under the same attack.
     """
 
     cluster_size: int
@@ -63,6 +64,7 @@ class Band:
     runs_without_auc: int = 0
     is_variant: bool = False
     of_resampling: float | None = None
+    measured_of_resampling: float | None = None
 
     @property
     def size_of_scores(self) -> int:

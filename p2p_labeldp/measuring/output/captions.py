@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Iterator, Sequence
 
+from p2p_labeldp.auditing.verdicts import NOT_REFUTED
 from p2p_labeldp.measuring.computing import model_quality, peer_plan
 from p2p_labeldp.measuring.record import MeasureRecord
 from p2p_labeldp.measuring.row import Row, is_resampling
@@ -87,8 +88,35 @@ def missing_models(rows: Sequence[Row]) -> list[str]:
 
 
 def caveats(rows: Sequence[Row]) -> list[str]:
-    """Returns each reason why a verdict ``pass`` means little, as in ``at size 8, but there is no finite epsilon``."""
+    """Returns each reason why a verdict is ``unclear``, as in ``at size 8, but there is no finite epsilon``."""
     return [f"at {where}, but {caveat}" for caveat, where in sizes_by_text(rows, lambda row: row.caveat)]
+
+
+def not_refuted(rows: Sequence[Row]) -> str | None:
+    """Returns a finding on the sizes that only a lower bound has tested, with the bound closest to its claim."""
+    unrefuted = [row for row in rows if row.verdict == NOT_REFUTED]
+    if not unrefuted:
+        return None
+    closest = min(unrefuted, key=lambda row: row.epsilon - row.epsilon_lower)
+    finding = measurements.unconfirmed(closest.epsilon, lower_bound=closest.epsilon_lower)
+    if len(unrefuted) == 1:
+        return f"at {sizes(unrefuted)}, {finding}"
+    among = "" if len(unrefuted) == len(rows) else f"among {sizes(unrefuted)}, "
+    return f"{among}the bound is closest to the claim at {sizes([closest])}, where {finding}"
+
+
+def about_resampling(rows: Sequence[Row]) -> str | None:
+    """Returns a clause on the columns that set resampling beside a variant, if the table has them."""
+    if not has_resampling_beside(rows):
+        return None
+    flips = "the flips of your settings" if rows[0].flip_probability is None else "the same flips"
+    exact = "" if rows[0].resampling_epsilon is None else ", and `exact` is the true epsilon of resampling"
+    return f"`resampling` is the lower bound that the same attack finds for plain resampling with {flips}{exact}"
+
+
+def has_resampling_beside(rows: Sequence[Row]) -> bool:
+    """Returns whether the table sets plain resampling beside a variant."""
+    return all(row.epsilon_measured is None and row.resampling_epsilon_lower is not None for row in rows)
 
 
 def what_ran(rows: Sequence[Row], *, with_reasons: bool = True) -> Iterator[str]:

@@ -18,7 +18,6 @@ _TITLE = "Privacy: lower ε is better"
 _SIZE = "cluster size s"
 _AT_LEAST = "measured lower bound"
 _ATTACKED = "measured lower bound: the true ε is at least this"
-_RESAMPLING = "plain resampling with the same flips: exact ε"
 _EPSILON = "ε of one label"
 _LOCAL = "against the learner and a malicious member (local ε)"
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
@@ -75,8 +74,12 @@ def _draw_variant(axis: Any, bands: Sequence[Band], stated: str, measured: str) 
     _draw_line(axis, bands, lambda band: band.measured, "^-", label=_ATTACKED, **style)
     if claimed := [band for band in bands if math.isfinite(band.exact)]:
         _draw_line(axis, claimed, lambda band: band.exact, "--", color=plots.BAND, label=stated)
+    resampling = "plain resampling" if bands[0].flip_probability is None else "plain resampling, same flips"
+    if beside := [band for band in bands if band.measured_of_resampling is not None]:
+        style |= {"color": _BESIDE, "label": f"{resampling}: lower bound by the same attack"}
+        _draw_line(axis, beside, lambda band: band.measured_of_resampling, "^-", **style)
     if beside := [band for band in bands if band.of_resampling is not None]:
-        _draw_line(axis, beside, lambda band: band.of_resampling, "o-", color=_BESIDE, label=_RESAMPLING)
+        _draw_line(axis, beside, lambda band: band.of_resampling, ".:", color=_BESIDE, label=f"{resampling}: exact ε")
     if estimated := [band for band in bands if band.estimate]:
         _draw_estimates(axis, estimated, [1] * len(estimated)).set_label(measured)
     _finish(axis, bands)

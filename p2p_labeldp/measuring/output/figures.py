@@ -1,12 +1,13 @@
 """Turns the rows of a measurement into its figures, and chooses their words."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
+from p2p_labeldp.auditing.verdicts import NOT_REFUTED
 from p2p_labeldp.measuring.computing import model_quality
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.output import captions, figure_layout, plain_resampling, scores
+from p2p_labeldp.measuring.output import captions, figure_layout, scores
 from p2p_labeldp.measuring.output.bands import Band, Estimate
 from p2p_labeldp.measuring.record import MeasureRecord
 from p2p_labeldp.measuring.row import Row, is_resampling
@@ -86,7 +87,8 @@ def band(row: Row) -> Band:
         runs_without_model=row.runs_without_model or 0,
         runs_without_auc=row.runs_without_auc or 0,
         is_variant=bool(row.claim) and not is_resampling(row),
-        of_resampling=plain_resampling.epsilon_beside(row),
+        of_resampling=row.resampling_epsilon,
+        measured_of_resampling=row.resampling_epsilon_lower,
     )
 
 
@@ -119,14 +121,18 @@ def _title(rows: Sequence[Row], subject: str) -> str:
     flips = {row.flip_probability for row in rows}
     if len(flips) == 1 and None not in flips:
         setting.append(f"flip probability {rows[0].flip_probability:.5g}")
-    lines = [*_failures(rows), ", ".join(setting), *_what_ran(rows)]
+    lines = [*_verdicts(rows), ", ".join(setting), *_what_ran(rows)]
     return "\n".join(filter(None, lines))
 
 
-def _failures(rows: Sequence[Row]) -> list[str]:
-    failed = [f"FAILED {failure}" for failure in captions.failures(rows)]
-    unclear = [] if captions.states_nothing(rows) else [row for row in rows if row.caveat]
-    return [*failed, f"The audit is unclear at {captions.sizes(unclear)}."] if unclear else failed
+def _verdicts(rows: Sequence[Row]) -> Iterator[str]:
+    """Yields a line for each verdict other than a pass."""
+    yield from (f"FAILED {failure}" for failure in captions.failures(rows))
+    if not captions.states_nothing(rows) and (unclear := [row for row in rows if row.caveat]):
+        yield f"The audit is unclear at {captions.sizes(unclear)}."
+    if unrefuted := [row for row in rows if row.verdict == NOT_REFUTED]:
+        where = "" if len(unrefuted) == len(rows) else f" at {captions.sizes(unrefuted)}"
+        yield f"Not refuted{where}: a lower bound cannot confirm the stated ε."
 
 
 def _what_ran(rows: Sequence[Row]) -> list[str]:

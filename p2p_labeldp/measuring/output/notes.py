@@ -32,6 +32,8 @@ def in_full(rows: Sequence[Row]) -> Iterator[str]:
     yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
     if rows[0].claim:
         yield captions.about_claim(rows)
+    if beside := captions.about_resampling(rows):
+        yield beside
     if not captions.are_resampling(rows):
         yield from (f"{where}: attack: {text}" for text, where in captions.sizes_by_text(rows, lambda row: row.attack))
     else:
@@ -60,6 +62,8 @@ def in_full(rows: Sequence[Row]) -> Iterator[str]:
         yield "the scores come from the true labels of your table, so they are not private"
     yield from missing_figures(rows)
     yield from (f"no check failed {caveat}" for caveat in captions.caveats(rows))
+    if finding := captions.not_refuted(rows):
+        yield f"not refuted: {finding}"
     yield from contradictions(rows)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.auditing.epsilon_estimates.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.measuring.computing import model_quality
-from p2p_labeldp.measuring.output import captions, notes, printed_tables, scores, size_choice, verdicts
+from p2p_labeldp.measuring.output import captions, notes, printed_tables, scores, size_choice
 from p2p_labeldp.measuring.record import MeasureRecord
 from p2p_labeldp.measuring.row import Row
 from p2p_labeldp.reports.html.text_sections import html_of
@@ -114,10 +114,10 @@ def _about_epsilon(rows: Sequence[Row]) -> Iterator[str]:
     first = rows[0]
     if first.claim:
         yield captions.sentence(captions.about_claim(rows))
-        if printed_tables.has_resampling_column(rows):
-            yield "`resampling` is the exact epsilon of plain resampling with the same flips."
         if not captions.are_resampling(rows):
             yield "The best attack found gives the lower bound, and the true epsilon can be larger."
+        if beside := captions.about_resampling(rows):
+            yield f"{beside}."
         return
     if first.flip_probability is None:
         yield "The mechanism's stated epsilon, and the lower bound that an attack reaches."
@@ -160,19 +160,16 @@ def _about_models(rows: Sequence[Row], data: str) -> Iterator[str]:
 
 def _agreement(rows: Sequence[Row]) -> list[Marked]:
     """Returns the verdict on rows without a failed check. It says "agrees" only if each has a narrow interval."""
-    if above := [row for row in rows if notes.contradiction(row)]:
-        where = captions.sizes(above)
-        return [Marked(Tone.WARNING, "Does not agree:", f"the estimate of epsilon is too large at {where}.")]
-    if caveats := captions.caveats(rows):
-        return [Marked(Tone.WARNING, "Unclear:", f"no check failed {caveat}.") for caveat in caveats]
+    doubts = [Marked(Tone.WARNING, "Unclear:", f"no check failed {caveat}.") for caveat in captions.caveats(rows)]
+    if finding := captions.not_refuted(rows):
+        doubts.append(Marked(Tone.WARNING, "Not refuted:", f"{finding}."))
+    if doubts:
+        return doubts
     estimated = [row for row in rows if row.epsilon_measured_high is not None]
     calculated = captions.name_of_calculated(rows)
     if below := [row for row in estimated if (row.epsilon_measured_high or 0.0) < row.epsilon]:
         where = f"At {captions.sizes(below)}, the interval is below the {calculated} one."
         return [Marked(Tone.GOOD, "Passed:", f"no check failed. {where}")]
-    if wide := [row for row in rows if verdicts.is_too_wide(row)]:
-        where = f"at {captions.sizes(wide)} the interval is too wide to confirm the {calculated} epsilon"
-        return [Marked(Tone.WARNING, "Unclear:", f"no check failed, but {where}.")]
     if len(estimated) < len(rows):
         return [Marked(Tone.GOOD, "Passed:", "no check failed, and no bound is above the stated epsilon.")]
     return [Marked(Tone.GOOD, "Agrees:", f"every interval contains the {calculated} epsilon, and no check failed.")]

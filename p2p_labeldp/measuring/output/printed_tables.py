@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from p2p_labeldp.measuring.computing import model_quality
-from p2p_labeldp.measuring.output import captions, plain_resampling, scores, verdicts
+from p2p_labeldp.measuring.output import captions, scores
 from p2p_labeldp.measuring.row import Row, has_too_few_rows
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.terminal.layout import TextTable
@@ -58,7 +58,8 @@ _STATED = _number("stated", lambda row: row.epsilon)
 _AT_MOST = replace(_STATED, heading="at most")
 _LEARNER_ALONE = replace(_STATED, heading="learner alone")
 _AT_LEAST = _number("at least", lambda row: row.epsilon_lower, places_down)
-_RESAMPLING = _number("resampling", plain_resampling.epsilon_beside)
+_RESAMPLING = _number("resampling", lambda row: row.resampling_epsilon_lower, places_down)
+_EXACT_OF_RESAMPLING = _number("exact", lambda row: row.resampling_epsilon)
 _COLLUDER = _number("1 colluder", lambda row: row.colluder_epsilon)
 _LARGER_DELTA = _number("larger delta", lambda row: row.mate_delta, digits_up)
 _COLLUDER_AT_LARGER_DELTA = _number("1 colluder at that delta", lambda row: row.mate_epsilon)
@@ -68,8 +69,7 @@ _PAPER = _number("paper ~", lambda row: row.paper_epsilon)
 _TRIALS = _number("trials", lambda row: row.trials)
 _TOLERATED = _number("tolerated", lambda row: row.tolerated_loss, _share)
 _RULE = SizeColumn("rule", lambda row: row.adversary or "none")
-_VERDICT = SizeColumn("verdict", verdicts.in_tables)
-_CONFORMS = replace(_VERDICT, heading="conforms")
+_VERDICT = SizeColumn("verdict", lambda row: row.verdict)
 _REAL_SIZE = SizeColumn("at size", _real_size)
 _MODELS = SizeColumn("models", _count_of_models)
 
@@ -132,12 +132,9 @@ def _stated_and_attacked(rows: Sequence[Row]) -> list[SizeColumn]:
     columns = [_AT_LEAST] if captions.states_nothing(rows) else [_STATED, _AT_LEAST]
     if any(row.epsilon_measured is not None for row in rows):
         return [*columns, _estimate(rows)]
-    return [*columns, _RESAMPLING] if has_resampling_column(rows) else columns
-
-
-def has_resampling_column(rows: Sequence[Row]) -> bool:
-    """Returns whether the table sets the epsilon of plain resampling beside that of a variant."""
-    return all(row.epsilon_measured is None and plain_resampling.epsilon_beside(row) is not None for row in rows)
+    if not captions.has_resampling_beside(rows):
+        return columns
+    return [*columns, _RESAMPLING, _EXACT_OF_RESAMPLING] if rows[0].classes == 2 else [*columns, _RESAMPLING]
 
 
 def has_local_column(rows: Sequence[Row]) -> bool:
@@ -186,8 +183,8 @@ def _audit_columns(rows: Sequence[Row]) -> list[SizeColumn]:
         flip = [] if rows[0].flip_probability is None else [_FLIP]
         return [*flip, _DELTA, *_stated_and_attacked(rows), _VERDICT]
     if rows[0].classes > 2:
-        return [_FLIP, _DELTA, _AT_MOST, _AT_LEAST, _CONFORMS]
-    return [_FLIP, _DELTA, _estimate(rows), _interval(rows), _exact(rows), _AT_LEAST, _CONFORMS]
+        return [_FLIP, _DELTA, _AT_MOST, _AT_LEAST, _VERDICT]
+    return [_FLIP, _DELTA, _estimate(rows), _interval(rows), _exact(rows), _AT_LEAST, _VERDICT]
 
 
 def _adversary_columns(rows: Sequence[Row]) -> list[SizeColumn]:

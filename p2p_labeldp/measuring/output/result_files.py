@@ -8,8 +8,8 @@ from typing import Any
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.measuring.computing.saved_rows import FIGURE, OVERVIEW, TABLE
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
-from p2p_labeldp.measuring.output import figures, settings_file, verdicts
-from p2p_labeldp.measuring.row import Row
+from p2p_labeldp.measuring.output import figures, settings_file
+from p2p_labeldp.measuring.row import Row, columns
 from p2p_labeldp.reports import plots
 from p2p_labeldp.results import json_text, output_files
 from p2p_labeldp.user_io.wording import counted, printable
@@ -23,7 +23,7 @@ def write(rows: Sequence[Row], directory: Path, settings: MeasureSettings | None
 
     It warns if they were not, or if it replaces the results of another measurement.
     """
-    records = [dict(json_text.plain(verdicts.columns_with_verdict(row))) for row in rows]
+    records = [dict(json_text.plain(columns(row))) for row in rows]
     replaced = _replaced_records(directory / TABLE, records)
     output_files.write_csv(directory / TABLE, records)
     if settings is not None:

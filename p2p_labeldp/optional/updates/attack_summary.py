@@ -4,7 +4,8 @@ import math
 from dataclasses import replace
 from typing import Any
 
-from p2p_labeldp.auditing.conformance import SIGNIFICANCE, ConformanceVerdict
+from p2p_labeldp.auditing import verdicts
+from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.errors import ConfigurationError, check_choice
 from p2p_labeldp.optional.updates.accounting.reconstruction import ReconstructionBound
@@ -57,7 +58,8 @@ def simulate_attack(
     above = attack.success_lower(1.0 - SIGNIFICANCE) > bound.success
     perfect_attack = replace(attack, breaches=attack.trials)
     could_fail = perfect_attack.success_lower(1.0 - SIGNIFICANCE) > bound.success
-    caveat = {} if could_fail else {"caveat": "even an attack that always succeeds would pass with these settings"}
+    caveat = {} if could_fail else {"caveat": "even an attack that always succeeds would not fail with these settings"}
+    unless_above = verdicts.NOT_REFUTED if could_fail else verdicts.UNCLEAR
     return {
         "mechanism": name,
         "trials": attack.trials,
@@ -68,6 +70,6 @@ def simulate_attack(
         "success_lower": attack.success_lower(),
         "confidence": CONFIDENCE,
         "seed": seed,
-        "verdict": (ConformanceVerdict.FAIL if above else ConformanceVerdict.PASS).value,
+        "verdict": verdicts.FAIL if above else unless_above,
         **caveat,
     }

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from p2p_labeldp.auditing import verdicts
 from p2p_labeldp.reports import failed_checks, measurements
 from p2p_labeldp.reports.terminal import layout
 from p2p_labeldp.reports.terminal.layout import Marked, Part, TextSection, TextTable, Tone
@@ -40,11 +41,12 @@ def _audit_verdict(record: Mapping[str, Any], failed: Sequence[str]) -> list[Par
     if record["verdict"] == "fail":
         main, *others = failed_checks.findings(failed)
         return [Marked(Tone.BAD, "Failed:", f"{main}."), *([layout.Bullets(others)] if others else [])]
-    if record.get("caveat"):
+    if record["verdict"] == verdicts.UNCLEAR:
         return [Marked(Tone.WARNING, "Unclear:", f"no check failed, but {record['caveat']}.")]
+    if record["verdict"] == verdicts.NOT_REFUTED:
+        finding = measurements.unconfirmed(record["epsilon"], lower_bound=record["epsilon_lower"])
+        return [Marked(Tone.WARNING, "Not refuted:", f"{finding}.")]
     count = len(record["conformance"]) + len(record.get("contract", ()))
-    if not count:
-        return [Marked(Tone.GOOD, "Passed:", "the attack did not refute the stated epsilon.")]
     text = f"{counted(count, 'check')} found no fault in the reports."
     if record.get("small_clusters"):
         text += f" Rare cases were checked in {record['small_clusters']} further clusters of four."

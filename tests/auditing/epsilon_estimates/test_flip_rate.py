@@ -64,6 +64,7 @@ def test_without_an_interval_the_reason_is_given(name, more, reason):
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:no check failed, but the interval is too wide")
 def test_real_peers_are_measured_from_python_and_faulty_ones_get_no_interval(monkeypatch):
     asked = {"flip_probability": 0.25, "engine": "virtual", "peers": 48}
     (row,) = p2p_labeldp.measure(sizes=[8], settings={"data.peers": 6}, **asked).rows

@@ -97,6 +97,23 @@ def test_the_bound_exceeds_a_known_epsilon_no_more_often_than_its_confidence_all
     assert np.median(excesses) > -0.2  # a bound of 0 would be sound too
 
 
+@pytest.mark.medium
+def test_the_bound_allows_for_delta():
+    """A sound bound fails this with probability at most 10^-6."""
+
+    class SeldomTells:
+        """Reports 0, but in one round of ten the true labels. So epsilon is 0 at delta 0.1, and infinite below it."""
+
+        classes = 2
+
+        def sample(self, labels, rng):
+            return labels * (rng.random((len(labels), 1)) < 0.1)
+
+    asked = {"size": 2, "trials": 4000, "confidence": 1 - 1e-6}
+    assert attacked(SeldomTells(), delta=0.1, **asked)[0] == 0
+    assert attacked(SeldomTells(), delta=0.0, **asked)[0] > 1.5
+
+
 def test_no_round_of_the_search_is_counted():
     class ChangesForTheCount:
         """Shows the labels during the search, and nothing in the last call."""

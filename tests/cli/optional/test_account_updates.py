@@ -118,7 +118,7 @@ def test_attack_is_less_successful_than_the_bound(capsys, prior, mechanism):
     assert (attack["posterior"] is not None) is known
     if known:
         assert abs(attack["success"] - attack["posterior"]) < 4.9 * attack["standard_error"]
-    assert attack["verdict"] == "pass"
+    assert attack["verdict"] == "not refuted"
 
 
 def test_seed_determines_the_attack(capsys):
@@ -146,7 +146,7 @@ def test_attack_table_says_what_is_measured_and_what_is_unknown(capsys):
         "privunit-g: ",
         "posterior  not known",
         "a lower bound, not a guarantee",
-        "pass: within the bound",
+        "not refuted: within the bound",
     ):
         assert line in out
 
@@ -231,4 +231,4 @@ def test_an_attack_that_could_not_fail_says_so(capsys):
     attack = [*DICTIONARY, "--attack", "privunit-inf"]
     assert "caveat" not in printed(capsys, *attack)["attack"]
     assert main([*attack, "--trials", "1"]) == 0
-    assert "pass: within the bound, but even an attack" in capsys.readouterr().out
+    assert "unclear: within the bound, but even an attack" in capsys.readouterr().out

@@ -57,4 +57,5 @@ def test_a_saved_row_without_the_colluder_gets_it_and_is_not_measured_again(tmp_
     (tmp_path / "measure.jsonl").write_text(to_line(replace(found.rows[0], colluder_epsilon=None)))
     monkeypatch.setattr(one_size, "_cluster_audit", lambda *_: pytest.fail("audited again"))
     assert measure(**arguments) == found
-    assert list(found.frame())[-4:] == ["tolerated_loss", "runs_without_model", "runs_without_auc", "colluder_epsilon"]
+    later = ["runs_without_auc", "colluder_epsilon", "resampling_epsilon_lower", "resampling_epsilon"]
+    assert list(found.frame())[-6:] == ["tolerated_loss", "runs_without_model", *later]

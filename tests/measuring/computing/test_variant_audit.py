@@ -10,7 +10,7 @@ import pytest
 from support.bugs import leaky_variants as variants
 from support.commands.printed_output import words_of
 
-from p2p_labeldp import ConfigurationError, audit, config, measure
+from p2p_labeldp import ConfigurationError, account, audit, config, measure
 from p2p_labeldp.cli import main
 from p2p_labeldp.measuring.computing.settings import MeasureSettings
 
@@ -32,7 +32,7 @@ def claiming(variant, **claim):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("epsilon", "verdict"), [(1.2, "fail"), (2.2, "pass")])
+@pytest.mark.parametrize(("epsilon", "verdict"), [(1.2, "fail"), (2.2, "not refuted")])
 @pytest.mark.parametrize("more", [{}, {"flip_probability": 0.1}])
 def test_a_variant_is_judged_by_the_epsilon_that_it_states(epsilon, verdict, more):
     own = claiming(variants.GraphNeighbours, epsilon=epsilon, delta=1 / 256, **more)
@@ -72,15 +72,26 @@ def test_a_class_that_is_resampling_gets_the_estimate_and_the_other_epsilons():
 
 
 @pytest.mark.slow
-def test_table_and_figures_of_a_variant_have_its_bound_and_nothing_of_resampling():
+def test_table_and_figures_of_a_variant_have_its_bound_beside_that_of_resampling():
     found = measure(mechanism=variants.GraphNeighbours, sizes=[8, 16], trials=20_000, **NO_MODELS)
     bounds = [row.epsilon_lower for row in found.rows]
     assert min(bounds) > 1.2
     for row in found.rows:
         assert (row.delta, row.epsilon, row.local_epsilon) == (row.cluster_size**-2, math.inf, math.inf)
         assert {row.epsilon_measured, row.shuffle_epsilon, row.colluder_epsilon, row.paper_epsilon} == {None}
-    assert repr(found).split()[:5] == ["size", "delta", "at", "least", "verdict"]
-    assert [list(line.get_ydata()) for line in found.figure().axes[0].lines] == [bounds]
+        assert row.resampling_epsilon == account(cluster_size=row.cluster_size, flip=0.1).epsilon
+        assert 0.6 < row.resampling_epsilon_lower < row.resampling_epsilon
+    assert repr(found).split()[:7] == ["size", "delta", "at", "least", "resampling", "exact", "verdict"]
+    beside = [list(found.frame()[name]) for name in ("resampling_epsilon_lower", "resampling_epsilon")]
+    assert [list(line.get_ydata()) for line in found.figure().axes[0].lines] == [bounds, *beside]
+
+
+@pytest.mark.slow
+def test_resampling_in_disguise_has_about_the_bound_that_stands_beside_it():
+    """The exact epsilon is far above both, so a comparison with that alone would praise the variant."""
+    (row,) = measure(mechanism=variants.Resampling, sizes=[128], trials=20_000, **NO_MODELS).rows
+    assert abs(row.epsilon_lower - row.resampling_epsilon_lower) < 0.1
+    assert row.resampling_epsilon > row.resampling_epsilon_lower + 0.2
 
 
 @pytest.mark.medium
@@ -100,11 +111,14 @@ def test_the_flip_of_a_measurement_reaches_a_variant_that_does_not_claim_to_be_r
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mechanism", [variants.ShuffledThreeClasses, "uniform_rr"])
-def test_three_classes_are_audited_and_measured(mechanism):
+@pytest.mark.parametrize(
+    ("mechanism", "verdict"), [(variants.ShuffledThreeClasses, "unclear"), ("uniform_rr", "not refuted")]
+)
+def test_three_classes_are_audited_and_measured(mechanism, verdict):
     (row,) = measure("iris", mechanism=mechanism, sizes=[200], trials=2000).rows
     found = audit(mechanism=mechanism, cluster_size=4, num_classes=3, trials=2000)
-    assert (row.classes, row.verdict, found.verdict) == (3, "pass", "pass")
+    assert (row.classes, row.verdict, found.verdict) == (3, verdict, verdict)
+    assert (row.resampling_epsilon_lower is None, row.resampling_epsilon) == (mechanism == "uniform_rr", None)
     assert found.epsilon_lower > 0.5
 
 
@@ -116,7 +130,7 @@ def test_another_number_of_classes_than_that_of_the_class_is_refused():
 @pytest.mark.medium
 def test_a_claim_is_not_refuted_at_a_smaller_delta_than_its_own():
     found = audit(cluster_size=2, mechanism=claiming(variants.Response, epsilon=0.0, delta=0.8), trials=2000, delta=0)
-    assert (found.verdict, found.epsilon) == ("pass", None)
+    assert (found.verdict, found.epsilon) == ("unclear", None)
     assert found.epsilon_lower > 1.5
 
 
@@ -137,11 +151,11 @@ def test_a_class_with_release_has_its_statistic_tried():
 
 
 @pytest.mark.medium
-def test_a_saved_row_of_a_class_is_kept_only_if_its_attack_was_learned():
+def test_a_saved_row_of_a_class_with_sample_is_kept_only_if_it_had_all_of_todays_attacks():
     (row,) = measure(mechanism=variants.Response, sizes=[8], trials=100, **NO_MODELS).rows
     settings = MeasureSettings(config=config.load("breast-cancer"), mechanism=variants.Response, trials=100)
     assert settings.accepts_audit_of(row)
-    assert not settings.accepts_audit_of(msgspec.structs.replace(row, version="0.15.0"))
+    assert not settings.accepts_audit_of(msgspec.structs.replace(row, version="0.16.0"))
 
 
 @pytest.mark.medium

@@ -184,3 +184,17 @@ class HidesInAPartialParity:
 class NamesItsParity(HidesInAPartialParity):
     def statistic(self, reports):
         return reports[:, ::2].sum(axis=1) % 2
+
+
+class Halves:
+    """Members select within their half of the cluster. It claims epsilon 1, but with 64 members that is 1.267."""
+
+    classes, epsilon, flip = 2, 1.0, 0.033
+
+    def delta(self, size):
+        return 1 / size**2
+
+    def sample(self, labels, rng):
+        half = labels.shape[1] // 2
+        selected = np.arange(2 * half) // half * half + rng.integers(0, half, labels.shape)
+        return np.take_along_axis(flipped(labels, rng, self.flip), selected, axis=1)
