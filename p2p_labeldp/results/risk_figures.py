@@ -1,7 +1,8 @@
 """How well the risks of a model for two classes fit the true labels of the held-out rows.
 
-Every figure is computed from ``held_out_counts``, and its interval allows for the noise of these counts. The sums
-below use the counts as they were released, negative ones too, because cutting them would bias the figures.
+Every figure is computed from ``held_out_counts``, and its interval allows for the noise of these counts. Noise can
+make a count impossible, so the AUC uses the nearest possible ones, which a result shows beside it. The slope is fitted
+to the counts as they were released.
 """
 
 import math
@@ -153,14 +154,21 @@ def _auc_estimate(counts: HeldOutCounts) -> Estimate:
     assert counts.scores is not None
     rows = len(counts)
     pairs = _cases(counts) * (rows - _cases(counts))
-    if counts.is_exact:
-        value = auc(counts.scores, counts.table > 0)
-    else:
-        value = float(np.clip(0.5 + _rank_weights(counts) @ counts.table / pairs, 0, 1))
+    value = auc(counts.scores, counts.table > 0) if counts.is_exact else _auc_of_cells(counts)
     true = np.append(np.linspace(0, 1, 1001), value)
     variance = true * (1 - true) * (1 + (rows / 2 - 1) * ((1 - true) / (2 - true) + true / (1 + true))) / pairs
     accepted = true[(value - true) ** 2 <= squared_margin(variance, auc_noise(counts, true))]
     return _round_estimate(value, accepted.min(), accepted.max())
+
+
+def _auc_of_cells(counts: HeldOutCounts) -> float:
+    """Estimates the AUC from noisy counts, within the limits that the flagged rows of both classes set.
+
+    A flagged case ranks above every other row that is not flagged, and a missed case below every false alarm.
+    """
+    rows, found = counts.by_class()
+    estimate = 0.5 + _rank_weights(counts) @ counts.cases_by_cell() / rows.prod()
+    return float(np.clip(estimate, (found / rows).prod(), 1 - (1 - found / rows).prod()))
 
 
 def _rank_weights(counts: HeldOutCounts) -> Floats:

@@ -88,6 +88,26 @@ def test_no_noise_gives_an_impossible_figure(classes):
             assert sum(group.cases for group in risk.groups) == verdict.classes[1].rows
 
 
+@pytest.mark.parametrize(
+    ("rows", "epsilon", "shape"),
+    [
+        (80, 0.5, {"intercept": -2.6, "slope": 0.7, "threshold": 0.13}),
+        (120, 0.3, {}),
+        (600, 1.0, {"intercept": -14.0, "slope": 9.0, "threshold": 0.3}),
+    ],
+    ids=["few cases", "small epsilon", "nearly perfect"],
+)
+def test_some_ranking_has_both_the_auc_and_the_counts_beside_it(rows, epsilon, shape):
+    rng, noise = np.random.default_rng(0), random.Random(0)
+    verdicts = [judged(*ranked_rows(rng, rows, **shape), epsilon=epsilon, rng=noise) for _ in range(100)]
+    with_auc = [one for one in verdicts if one.risk is not None]
+    assert len(with_auc) > 50
+    for verdict in with_auc:
+        spared, found = (one.found / one.rows for one in verdict.classes)
+        lowest, highest = found * spared, 1 - (1 - found) * (1 - spared)
+        assert round(lowest, 2) <= verdict.risk.auc.value <= round(highest, 2)
+
+
 # With a true coverage of 95 %, fewer than 360 of 400 intervals cover with a probability below 2e-5. Intervals that
 # ignore the noise cover about 80 % at epsilon 0.3.
 DRAWS, FEWEST_COVERING = 400, 360
