@@ -234,6 +234,34 @@ def statements(result: Result) -> list[PrivacyClaim]:
     return answer
 
 
+def about_columns(result: Result) -> list[PrivacyClaim]:
+    """Says how well the public columns predict a label; empty if there is no guarantee that this could qualify.
+
+    No check of a table settles whether that is acceptable. The score is that of one model, which has learned from noisy
+    labels, so it is no upper limit. It follows from the released counts of the held-out rows, and costs no privacy.
+    """
+    learner = decided(result).learner
+    if learner is None or math.isinf(learner.epsilon):
+        return []
+    reason = "this run has not measured how well they predict it"
+    if score := _held_out_score(result):
+        reason = f"from them alone, this run's model {score}, and another model may do better"
+    return [PrivacyClaim("Epsilon does not limit what the public columns tell about a label", reason)]
+
+
+def _held_out_score(result: Result) -> str:
+    verdict, accuracy = result.verdict, result.accuracy
+    about = "" if accuracy.epsilon is None else "about "
+    if verdict is not None and verdict.risk is not None:
+        return f"reaches an AUC of {about}{verdict.risk.auc}, where guessing gets 0.5 and certainty 1"
+    if accuracy.private is None:
+        return ""
+    right = f"gets {about}{100 * accuracy.private:.0f} of 100 labels right"
+    if verdict is None:
+        return right
+    return f"{right}, where always predicting {verdict.commonest!r} gets {about}{100 * verdict.constant_accuracy:.0f}"
+
+
 def seeded(seed: int | None, data: str) -> PrivacyClaim:
     """Says that the ``data`` of a seeded run are not private."""
     return PrivacyClaim(f"The {data} are not private", f"anyone who knows seed {seed} can undo the noise")

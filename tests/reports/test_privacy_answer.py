@@ -18,6 +18,8 @@ from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.html import page
 from p2p_labeldp.reports.terminal import layout, result_table
 from p2p_labeldp.results import epsilon_scale
+from p2p_labeldp.results.result import Accuracy
+from p2p_labeldp.results.risk_figures import Estimate, RiskFigures
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, mechanisms_by_trust
 
@@ -184,3 +186,41 @@ def test_the_rating_of_the_local_epsilon_comes_with_the_share_of_right_guesses()
     guessing = "a guess between two equally likely answers is right at most 93 times in 100"
     assert f"is 2.486. With it, {guessing}." in printed(result, verbose=True)
     assert guessing in page.render([kept(result)], [()])
+
+
+COLUMNS = "Epsilon does not limit what the public columns tell about a label"
+NOISY = Accuracy(private=0.8, non_private=None, majority=None, held_out=50, epsilon=1.0, interval=(0.6, 0.9))
+BY_HITS = Verdict(
+    usefulness=Usefulness.USEFUL,
+    sentence="useful at this epsilon: it is",
+    classes=[ClassHits(label="no", rows=30, found=25), ClassHits(label="yes", rows=20, found=15)],
+    commonest="no",
+    interval=(0.6, 0.9),
+    advice=[],
+    constant_interval=(0.4, 0.8),
+)
+BY_AUC = msgspec.structs.replace(BY_HITS, risk=RiskFigures(case="yes", threshold=0.5, auc=Estimate(0.95, 0.9, 0.98)))
+
+
+@pytest.mark.parametrize(
+    ("accuracy", "verdict", "score"),
+    [
+        (NOISY, BY_AUC, "an AUC of about 0.95 (0.90 to 0.98), where guessing gets 0.5 and certainty 1, and another"),
+        (NOISY, BY_HITS, "about 80 of 100 labels right, where always predicting 'no' gets about 60, and another"),
+        (NOISY, None, "gets about 80 of 100 labels right, and another model may do better."),
+        (Accuracy(private=0.8, non_private=0.99, majority=0.6, held_out=50), None, "gets 80 of 100 labels right"),
+        (Accuracy(private=None, non_private=None, majority=None), None, "has not measured how well they predict it"),
+    ],
+)
+def test_the_guarantee_stands_beside_what_the_public_columns_tell(accuracy, verdict, score):
+    result = resampled(accuracy=accuracy, verdict=verdict)
+    answer = html.unescape(page.render([kept(result)], [()]))
+    answer = answer.partition("How private are the labels?")[2].partition("</dd>")[0]
+    for text in (answer, printed(result, verbose=True).partition("Privacy")[2]):
+        assert COLUMNS in text
+        assert score in text
+    assert COLUMNS not in printed(result)
+
+
+def test_a_run_without_a_guarantee_says_nothing_about_its_limits():
+    assert not privacy_answer.about_columns(resampled(epsilon=math.inf, local=math.inf))

@@ -74,7 +74,7 @@ def section(run: SavedRun, key: str, bands: Sequence[MeasuredSize], *, headed: b
         headed=headed,
         guaranteed=guaranteed,
         accuracies=_accuracies(run.result),
-        privacy=privacy_answer.statements(run.result),
+        privacy=[*privacy_answer.statements(run.result), *privacy_answer.about_columns(run.result)],
         claims=privacy_answer.decided(run.result),
         protections=privacy_answer.protections(run.result),
         shown_clusters=within_local_epsilon(run.result.clusters),

@@ -90,6 +90,7 @@ def of_result(result: Result, *, verbose: bool, reader: Reader, strict_epsilon: 
     parts.append(" ".join([*map(reader, conditions), _about_other_data(result)]))
     parts += map(warning, claims.admission) if result.open_to_all else claims.admission
     if verbose:
+        parts += map(str, privacy_answer.about_columns(result))
         parts += _details(result, protections, strict_epsilon)
     return TextSection(TITLE, parts)
 
