@@ -1,6 +1,7 @@
 """Trains models on reported labels, and baseline models for which a trusted curator sees the true labels.
 
 - ``erm``: any scikit-learn classifier on reported labels; ``penalty`` chooses the penalty of logistic regression
+- ``scaling``: the standard scaling before these classifiers
 - ``cluster_means``: the same classifiers, fitted to the mean row of each report's cluster
 - ``risk_model``: a model whose scores are probabilities of the true class (importing it imports scikit-learn); it uses
   ``terms`` of the features; for two classes, ``label_sums`` to fit to a mechanism's output and ``calibration`` for

@@ -17,6 +17,7 @@ from p2p_labeldp.errors import check_choice
 from p2p_labeldp.learning import cluster_means, convergence, penalty
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.learning.penalty import LOGISTIC_C
+from p2p_labeldp.learning.scaling import new_scaler
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.user_io.hidden_warnings import hiding
 
@@ -54,10 +55,9 @@ def fit(
             space.
     """
     from sklearn.pipeline import make_pipeline
-    from sklearn.preprocessing import StandardScaler
 
     model = _make_classifier(model_name, features, labels, label_space, seed, noise)
-    pipeline = make_pipeline(StandardScaler(), model)
+    pipeline = make_pipeline(new_scaler(), model)
     with reporting_limit(model):
         return pipeline.fit(features, labels)
 
@@ -131,7 +131,6 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
         A fitted scikit-learn pipeline that predicts indices from 0 to K - 1.
     """
     from sklearn.pipeline import make_pipeline
-    from sklearn.preprocessing import StandardScaler
 
     from p2p_labeldp.learning.corrected_logistic import CorrectedLogisticRegression
 
@@ -141,7 +140,7 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     # For two classes scikit-learn penalises one weight vector. The softmax splits it into two halves.
     penalty_factor = 2 if classes == 2 else 1
     l2 = penalty_factor / (inverse_strength * rows)
-    scaler = StandardScaler().fit(features)
+    scaler = new_scaler().fit(features)
     model = CorrectedLogisticRegression(l2=l2)
     with reporting_limit(model):
         model.fit_targets(scaler.transform(features), targets)

@@ -113,7 +113,8 @@ def classifiers(box: BlackBox, clues: Clues, reports: Array) -> list[ReportScore
 
     examples = np.vstack([features(part) for part in reports])
     data_sets = np.repeat([0, 1], reports.shape[1])
-    linear = make_pipeline(StandardScaler(), LogisticRegression(alpha=10.0, max_iter=1000)).fit(examples, data_sets)
+    scaler = StandardScaler().set_output(transform="default")  # whatever `set_config` says
+    linear = make_pipeline(scaler, LogisticRegression(alpha=10.0, max_iter=1000)).fit(examples, data_sets)
     trees = HistGradientBoostingClassifier(
         max_iter=30, learning_rate=0.25, max_leaf_nodes=12, l2_regularization=5.0, early_stopping=False, random_state=0
     ).fit(examples, data_sets)

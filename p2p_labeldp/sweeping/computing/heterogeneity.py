@@ -18,6 +18,7 @@ from scipy.special import log_softmax
 
 from p2p_labeldp.learning.label_sums import Integers
 from p2p_labeldp.learning.penalty import LOGISTIC_C
+from p2p_labeldp.learning.scaling import new_scaler
 from p2p_labeldp.learning.terms import Floats
 from p2p_labeldp.user_io.hidden_warnings import hiding
 
@@ -74,10 +75,9 @@ def _models(width: int) -> list[Any]:
     from sklearn.ensemble import ExtraTreesClassifier
     from sklearn.linear_model import LogisticRegression
     from sklearn.pipeline import make_pipeline
-    from sklearn.preprocessing import StandardScaler
 
     return [
-        make_pipeline(StandardScaler(), LogisticRegression(alpha=1 / LOGISTIC_C, max_iter=50, tol=1e-3)),
+        make_pipeline(new_scaler(), LogisticRegression(alpha=1 / LOGISTIC_C, max_iter=50, tol=1e-3)),
         ExtraTreesClassifier(_TREES, min_samples_leaf=_LEAF_ROWS, max_features=min(width, _SPLITS), random_state=0),
     ]
 
