@@ -232,7 +232,7 @@ def release_labels(
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
         PrivacyError: The rows would reveal labels, as described above. Nothing was released or recorded.
-        ClusterTooSmall: A cluster has only one row, so that no flip probability can be planned for it.
+        ClusterTooSmall: A cluster has only one row, or a private release has fewer than 20 and no ``minimum_size``.
         BudgetExhausted: The accountant's budget does not allow the release. No random value was drawn.
 
     Example:

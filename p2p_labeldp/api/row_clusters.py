@@ -51,7 +51,8 @@ def form(
     check_one_of(size, count, count_name="clusters")
     if size is not None:
         check_minimum(check_integer(size, "cluster_size", least=2), minimum_size or 0)
-    clusters = Clusters(size=size, minimum_size=_minimum_size(minimum_size, size, len(features)))
+    least = _minimum_size(minimum_size, size, len(features), protects=are_used and seed is None)
+    clusters = Clusters(size=size, minimum_size=least)
     if not are_used and count is None and size is None and minimum_size is None:
         return np.zeros(len(features), dtype=np.int64)
     config = Config(data=Data(name=split.name), clusters=clusters, mechanism=mechanism)
@@ -72,11 +73,16 @@ def form(
     return formed.clustered.clusters
 
 
-def _minimum_size(given: int | None, size: int | None, rows: int) -> int:
-    """Returns the minimum size. Without one, a few rows form one cluster, as in the small folds of a validation."""
+def _minimum_size(given: int | None, size: int | None, rows: int, *, protects: bool) -> int:
+    """Returns the minimum size. Without one, a few rows form one cluster, unless it ``protects`` private labels."""
     if rows < 2:
         raise ClusterTooSmall("a cluster of 1 cannot hide whose label is reported; use more rows")
     if given is None:
+        if protects and size is None and rows < USUAL_MINIMUM_SIZE:
+            raise ClusterTooSmall(
+                f"X: {rows} rows given, but a cluster needs {USUAL_MINIMUM_SIZE}; use more rows, or accept a larger"
+                f" delta with minimum_size={rows}"
+            )
         return min(USUAL_MINIMUM_SIZE, size or rows)
     if given > rows:
         problem = f"{given} given, but there are only {rows} rows; use more rows, or a smaller size"

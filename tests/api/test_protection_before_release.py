@@ -8,7 +8,7 @@ from sklearn.base import clone
 from sklearn.model_selection import GridSearchCV, KFold
 
 from p2p_labeldp import Accountant, LabelDPClassifier, plan, release_labels
-from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyWarning
 
 pytestmark = pytest.mark.medium
 STRICT = pytest.mark.filterwarnings("error::p2p_labeldp.errors.PrivacyWarning")
@@ -55,6 +55,15 @@ def test_weak_protection_is_named_before_anything_is_charged(release, arguments,
 def test_a_minimum_size_above_the_number_of_rows_is_refused(release):
     with pytest.raises(ConfigurationError, match=r"^minimum_size: 100 given, but there are only 50 rows"):
         release(X, Y, minimum_size=100)
+
+
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("release", [release_labels, fit])
+def test_fewer_than_20_rows_need_a_given_minimum(release):
+    with pytest.raises(ClusterTooSmall, match=r"^X: 19 rows given, .* minimum_size=19$"):
+        release(X[:19], Y[:19])
+    for arguments in ({"minimum_size": 19}, {"random_state": 0}, {"mechanism": "uniform_rr"}):
+        release(X[:19], Y[:19], **arguments)
 
 
 @STRICT
