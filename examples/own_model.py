@@ -6,8 +6,8 @@
 values, even if the model does not. The program therefore puts an encoder and an imputer before it. It needs pandas.
 
 The labels of the training rows are protected with epsilon 1. Those of the test rows are not, because the accuracy is
-computed from them. Never add a step that reads the labels, such as `TargetEncoder`, because it would put true labels
-into the public features.
+computed from them. A step that reads the labels, such as `SelectKBest`, belongs inside `LabelDPClassifier`, where it
+gets only the released ones.
 """
 
 from operator import methodcaller

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
+from sklearn import config_context
 from sklearn.utils.multiclass import check_classification_targets
 from sklearn.utils.validation import check_consistent_length, validate_data
 
@@ -27,7 +28,7 @@ def for_training(model: Any, X: Any, y: Any, *, has_groups: bool) -> tuple[Any, 
     check_row_order(y, X, "y")
     nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
     try:
-        with _advising_on(X):
+        with _advising_on(X), config_context(assume_finite=False):  # a gap must show before the release
             array, labels = validate_data(model, X, y, ensure_min_samples=2)
     except (TypeError, ValueError) as exc:
         if model.estimator is None:

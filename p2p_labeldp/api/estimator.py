@@ -1,6 +1,8 @@
 """A scikit-learn classifier that learns from privately released labels."""
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
+from functools import partial
+from types import FrameType
 from typing import Any, Self
 
 import numpy as np
@@ -10,7 +12,6 @@ from sklearn.base import BaseEstimator, ClassifierMixin, clone
 from sklearn.dummy import DummyClassifier
 from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
-from sklearn.preprocessing import StandardScaler
 from sklearn.utils.metaestimators import available_if
 from sklearn.utils.validation import check_is_fitted
 
@@ -18,19 +19,22 @@ from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
 from p2p_labeldp.api import (
     array_warnings,
     classifier_input,
+    folds,
     inner_classifier,
     inner_scores,
+    outer_models,
     subclass_attributes,
     true_probabilities,
 )
 from p2p_labeldp.api.accountant import Accountant, unrequested_accountant
 from p2p_labeldp.api.memorised_rows import MemorisedRows
 from p2p_labeldp.api.released_labels import ReleasedLabels, release_labels
-from p2p_labeldp.api.seeds import Seed, refuse_seed_of_ensemble
+from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.learning import cluster_means, penalty
 from p2p_labeldp.learning.class_calibration import ClassCalibration
+from p2p_labeldp.learning.scaling import new_scaler
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.user_io.added_fields import fill_added_parameters
 from p2p_labeldp.user_io.unknown_arguments import explains_arguments
@@ -63,14 +67,16 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     also counts the fits of pipelines, ``cross_val_score`` and ``GridSearchCV``. To try many models at the price of one
     release, use ``release_labels``.
 
-    **The account does not cover stratified splits.** With ``cv=5`` or ``stratify=y``, scikit-learn chooses the rows of
-    a fit by their true labels, and the fitted model shows which rows it got. Use ``cv=KFold(5)`` instead.
+    **Whatever learns from labels belongs inside**, as the ``estimator``. A model of scikit-learn around this one, such
+    as a stack or a calibrator, would learn from the true labels, and so would an earlier step of a pipeline that reads
+    ``y``. Both are refused. A search is allowed, but its scores and its choice are not private. An error in one of its
+    folds is raised, and does not become a score of NaN.
 
     The columns, the order of the rows and the groups are public too, so ``fit`` refuses those that reveal labels, as
-    ``release_labels`` does. It warns if ``random_state`` is set, because the seed reveals every flip.
+    ``release_labels`` does. It cannot see whether you chose the rows by their labels, so split without ``stratify=y``.
+    It warns if ``random_state`` is set, because the seed reveals every flip, and then refuses none of this.
 
-    A mistake in the inner classifier should cost no privacy, so its parameters are checked before the release. With an
-    ``accountant``, or features that are not numbers, it is also tried with made-up labels.
+    A mistake in the inner classifier should cost no privacy, so it is tried with made-up labels before the release.
 
     A given ``estimator`` is trained on each released label as it is, which a configuration calls the method ``plain``.
     The default one is too, except that it gets the method ``means`` for resampled labels of three or more classes.
@@ -177,8 +183,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     def set_params(self, **params: Any) -> Self:
         """Sets parameters, as in scikit-learn. An ensemble that gives a private classifier a seed is refused."""
-        if params.get("random_state") is not None and self.random_state is None:
-            refuse_seed_of_ensemble()
+        self._checked_callers(is_fitting=False)
         super().set_params(**params)
         if guarded := params.keys() & subclass_attributes.GUARDED:
             received = type(self)(**self.get_params(deep=False))._received  # shows which a subclass hands on
@@ -210,14 +215,16 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         Raises:
             ValueError: The data fail scikit-learn's input validation.
             ConfigurationError: A parameter is out of range.
-            PrivacyError: The rows would reveal labels. Nothing was released.
+            PrivacyError: The rows, or a model around this one, would reveal labels. Nothing was released.
             BudgetExhausted: The accountant's budget does not allow another fit.
         """
+        callers = self._checked_callers()
+        folds.refuse_blind_choice(callers)
         subclass_attributes.refuse_own(self, self._received)
         _ = self.accountant_  # creates it now, because it must remember a release whose training fails
         before = dict(vars(self))
         try:
-            self._release_and_train(X, y, groups, peers)
+            self._release_and_train(X, y, groups, peers, callers)
         except BaseException:
             self.__dict__ = before
             raise
@@ -265,6 +272,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         return accuracy
 
     def __sklearn_clone__(self) -> Self:
+        self._checked_callers()
         subclass_attributes.refuse_own(self, self._received)  # the constructor of the copy would receive them
         copy: LabelDPClassifier = super().__sklearn_clone__()
         if self.accountant is None:
@@ -285,24 +293,37 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         fill_added_parameters([state.get("estimator"), state.get("estimator_")])
 
     def __sklearn_tags__(self) -> Any:
+        self._checked_callers(is_fitting=False)
         tags = super().__sklearn_tags__()
         tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks
         return tags
 
+    def _checked_callers(self, *, is_fitting: bool = True) -> list[FrameType]:
+        """Returns the functions of scikit-learn that use this classifier. Refuses those that would reveal labels."""
+        callers = outer_models.callers(self)
+        folds.raise_errors(callers)
+        if self.random_state is None:
+            outer_models.refuse(callers)
+            if is_fitting:
+                outer_models.refuse_steps(callers)
+                folds.refuse_stratified(callers)
+        return callers
+
     def _release_and_train(
-        self, X: Any, y: Any, groups: npt.ArrayLike | None, peers: Iterable[Hashable] | None
+        self, X: Any, y: Any, groups: npt.ArrayLike | None, peers: Iterable[Hashable] | None, callers: list[FrameType]
     ) -> None:
         array, y = classifier_input.for_training(self, X, y, has_groups=groups is not None)
         given = X if array is None or hasattr(X, "columns") else None  # the checks name the columns of a frame
-        if self.classes is None and np.unique(y).size == 1:
+        classes = self.classes
+        if classes is None:
+            classes = folds.classes_of_all_rows(callers, y, is_private=self.random_state is None)
+        if classes is None and np.unique(y).size == 1:
             raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
         if self.estimator is not None:
             inner_classifier.check(self.estimator)
-            # A trial is worth its time if the accountant can have a budget, or if nothing has checked the features.
-            if self.accountant is not None or array is None:
-                classes = inner_classifier.classes_of(y, classes=self.classes)
-                inner_classifier.rehearse(self._fit_inner, array, given, classes, len(y))
-        released = self._release(array if given is None else given, y, groups, peers)
+        possible = inner_classifier.classes_of(y, classes=classes)
+        inner_classifier.rehearse(partial(self._try, classes=len(possible)), array, given, possible, len(y))
+        released = self._release(array if given is None else given, y, classes, groups, peers)
         given = None if given is None else released.X  # a model could store the old index, which can reveal labels
         self.classes_ = released.classes
         self.labels_ = released.y
@@ -321,8 +342,23 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             self.estimator_, self._fit_rows, given if self._takes_frames else array, array, released, self.mechanism
         )
 
+    def _try(self, array: Any, frame: Any, labels: npt.NDArray[Any], *, classes: int) -> None:
+        """Trains a model on made-up labels, and lets it predict, because some faults show only then."""
+        if self.estimator is None and (labels != labels[0]).any():
+            model = self._fit_default(array, labels, np.arange(len(labels)), classes=classes, epsilon=1.0)
+            takes_frames = False
+        else:
+            model, takes_frames = self._fit_inner(array, frame, labels)
+        if hasattr(model, "predict"):
+            model.predict(inner_classifier.rows_of(frame if takes_frames else array, np.arange(2)))
+
     def _release(
-        self, X: Any, y: Any, groups: npt.ArrayLike | None, peers: Iterable[Hashable] | None
+        self,
+        X: Any,
+        y: Any,
+        classes: Sequence[Any] | None,
+        groups: npt.ArrayLike | None,
+        peers: Iterable[Hashable] | None,
     ) -> ReleasedLabels:
         if self.random_state is not None:
             array_warnings.warn([_SEEDED])
@@ -333,7 +369,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             flip=self.flip,
             flip_probability=self.flip_probability,
             mechanism=self.mechanism,
-            classes=self.classes,
+            classes=classes,
             keep=self.keep,
             groups=groups,
             clusters=self.clusters,
@@ -351,24 +387,25 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         """Returns the inner classifier, trained on the released labels at the positions ``rows``, whose rows are X."""
         labels = self.labels_[rows]
         if self.estimator is None and (labels != labels[0]).any():
-            return self._fit_default(X, labels, self.clusters_[rows])
+            return self._fit_default(X, labels, self.clusters_[rows], classes=len(self.classes_), epsilon=self.epsilon_)
         return self._make_inner(labels).fit(X, labels)
 
-    def _fit_default(self, array: Any, labels: npt.NDArray[Any], clusters: npt.NDArray[np.int64]) -> Any:
+    def _fit_default(
+        self, array: Any, labels: npt.NDArray[Any], clusters: npt.NDArray[np.int64], *, classes: int, epsilon: float
+    ) -> Any:
         """Returns logistic regression on the released labels, with the penalty and the method that suit their noise."""
-        classes = len(self.classes_)
         resampled = self.mechanism == RESAMPLING
         if resampled:
             noise = penalty.RESAMPLED
         elif self.mechanism in SUMS:
             noise = penalty.SUMMED
         else:
-            noise = penalty.noise_at(self.epsilon_, classes)
+            noise = penalty.noise_at(epsilon, classes)
         c = penalty.inverse_strength(classes=classes, features=array.shape[1], noise=noise)
         model = LogisticRegression(alpha=1 / c, max_iter=1000)
         if resampled and classes > 2:
             return cluster_means.fit(model, array, labels, clusters)
-        return make_pipeline(StandardScaler(), model).fit(array, labels)
+        return make_pipeline(new_scaler(), model).fit(array, labels)
 
     def _fit_inner(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> tuple[Any, bool]:
         """Returns the trained inner classifier, and whether it has taken the frame.

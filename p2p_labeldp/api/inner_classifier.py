@@ -84,12 +84,13 @@ def rehearse(
     """Trains on made-up labels, and raises the error of that training. This finds faults that the features cause.
 
     ``fit`` takes the features as an array of numbers and as they were given, one of which can be None, and the labels.
-    Of an array, a few rows are tried first. Only if they fail, which can be because they are few, all rows decide.
-    Other features can have a gap in any row, so all are tried. The labels follow a feature, because some classifiers
-    refuse labels that nothing predicts. Others refuse labels that a feature predicts perfectly, or need a rare class,
-    so such labels are tried too before the error counts.
+    Of an array, a few rows are tried first, among them those with each column's extremes. Only if they fail, which can
+    be because they are few, all rows decide. Other features can have a gap in any row, so all are tried. The labels
+    follow a feature, because some classifiers refuse labels that nothing predicts. Others refuse labels that a feature
+    predicts perfectly, or need a rare class, so such labels are tried too before the error counts.
     """
-    feature = np.random.default_rng(1).random(rows) if array is None else array[:, array.std(axis=0).argmax()]
+    with np.errstate(all="ignore"):  # the square of a huge value overflows
+        feature = np.random.default_rng(1).random(rows) if array is None else array[:, array.std(axis=0).argmax()]
     state = np.random.get_state()
     ranks = feature.argsort().argsort() / rows
     labels = classes[(ranks * len(classes)).astype(np.int64)]
@@ -99,6 +100,7 @@ def rehearse(
     try:
         with hiding(), joblib.parallel_config("sequential"):  # the warnings of a worker could not be hidden
             if array is not None:
+                few = np.union1d(few, [array.argmin(axis=0), array.argmax(axis=0)])
                 with suppress(Exception):  # whatever the user's classifier raises
                     fit(array[few], None if frame is None else rows_of(frame, few), labels[few])
                     return

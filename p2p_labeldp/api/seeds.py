@@ -1,14 +1,10 @@
-"""Converts the ``seed`` and ``random_state`` arguments of the Python functions to integers.
+"""Converts the ``seed`` and ``random_state`` arguments of the Python functions to integers."""
 
-A seed reveals every flip, so only the user may choose one.
-"""
-
-import traceback
 from numbers import Integral
 
 import numpy as np
 
-from p2p_labeldp.errors import ConfigurationError, PrivacyError
+from p2p_labeldp.errors import ConfigurationError
 
 type Seed = int | np.random.Generator | np.random.RandomState | None
 """A number, or a generator that one is drawn from. None: random values of the operating system."""
@@ -27,15 +23,3 @@ def seed_of(given: Seed, field: str = "seed") -> int | None:
     raise ConfigurationError(
         f"{given!r} given; it must be a whole number from 0 to 2^64 - 1, a NumPy generator or None", field=field
     )
-
-
-def refuse_seed_of_ensemble() -> None:
-    """Raises ``PrivacyError`` if the caller, which gives a private classifier a seed, is an ensemble of scikit-learn.
-
-    Bagging does that even if it has no seed itself. Only the stack shows that the seed is not the user's choice.
-    """
-    if any(frame.f_globals.get("__name__") == "sklearn.ensemble._base" for frame, _ in traceback.walk_stack(None)):
-        raise PrivacyError(
-            "an ensemble would release the labels once for each of its members, and with a seed that gives every flip;"
-            " put it inside, as in LabelDPClassifier(BaggingClassifier(...))"
-        )

@@ -20,8 +20,12 @@ OTHER = X[["marker", "age"]].assign(weight=RNG.normal(size=200))
 
 
 class Interrupted(LogisticRegression):
+    """Passes the trial before the release, whose labels follow a feature."""
+
     def fit(self, X, y):
-        raise KeyboardInterrupt
+        if super().fit(X, y).score(X, y) < 0.9:
+            raise KeyboardInterrupt
+        return self
 
 
 class Storing(LogisticRegression):

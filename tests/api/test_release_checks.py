@@ -206,7 +206,7 @@ def test_the_released_rows_have_a_new_index_and_the_given_ones_keep_theirs(rows)
 @pytest.mark.medium
 def test_the_tools_of_scikit_learn_pass_the_refusal_on():
     model = LabelDPClassifier()
-    with pytest.raises(ValueError, match="the rows are sorted"):  # all fits have failed
+    with pytest.raises(PrivacyError, match="the rows are sorted"):
         cross_val_score(model, X, np.sort(Y), cv=KFold(3, shuffle=True, random_state=0))
     with pytest.raises(PrivacyError, match="the rows are sorted"):
         GridSearchCV(model, {"epsilon": [1.0]}, cv=3, error_score="raise").fit(X, np.sort(Y))
