@@ -1,7 +1,8 @@
 """Finds the smallest flip probabilities of many rosters together.
 
 The result is the smallest number of five significant digits that ``roster_blocks`` certifies. It depends neither on the
-other sizes nor on the first guesses: these only decide how long the search takes.
+other sizes nor on the first guesses: these only decide how long the search takes. With very many flips, it is a little
+larger (``roster_blocks.headroom``).
 
 Delta depends on the *pool*, the number of members that answer. For each roster, the search keeps the pool with the
 largest delta found so far. Secant steps on ln(delta/target) against ln(flip) find the smallest flip probability that is
@@ -155,6 +156,9 @@ class _Search:
         deltas = roster_blocks.deltas_of_pools(rosters, roster, pools.ravel(), unlike).reshape(pools.shape)
         best = deltas.argmax(axis=1)[:, None]
         self._pool[chosen] = np.take_along_axis(pools, best, axis=1)[:, 0]
-        worst = np.take_along_axis(deltas, best, axis=1)[:, 0] + self._added_deltas(chosen, flip)
+        worst = np.take_along_axis(deltas, best, axis=1)[:, 0]
+        if self._agreed:
+            worst *= roster_blocks.headroom(self._size[chosen], flip)
+        worst += self._added_deltas(chosen, flip)
         gap: Floats = np.log(np.maximum(worst, 1e-300) / self._delta[chosen])
         return gap

@@ -69,7 +69,7 @@ class ClassRoster:
         total = self._total_delta(bounds, bounds.bound(pool, pool))
         return math.log(total / delta) if delta > 0 else math.inf
 
-    def is_excess_reliable(self, flip_probability: float, delta: float) -> bool:
+    def is_excess_final(self, flip_probability: float, delta: float) -> bool:
         """Returns True, because the bound for several pools is at least that for each of them."""
         return True
 

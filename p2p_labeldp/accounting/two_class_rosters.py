@@ -72,7 +72,7 @@ class TwoClassRoster:
         return failing_pools([self], [flip_probability], epsilon, [delta])[0]
 
     def excess(self, pool: PoolLabels, flip_probability: float, epsilon: float, delta: float) -> float:
-        """Returns about ln(delta of ``pool`` / ``delta``). It is above 0 if that pool misses ``delta``."""
+        """Returns about ln(delta of ``pool`` / ``delta``). It is above 0 if that pool misses, or lacks headroom."""
         if self.case is not Case.POOL:  # its bound for several pools can be below that for one of them
             return -math.inf if self.fits(flip_probability, epsilon, delta) else math.inf
         found = self.deciding_delta(flip_probability, epsilon, delta)
@@ -83,21 +83,20 @@ class TwoClassRoster:
                 of_pool = float(profiles.of(PoolBlock.of(pool))[0])
             else:
                 of_pool = room * roster_blocks.ratio_of_pool(_batch([self], [flip_probability], epsilon, [room]), pool)
+            of_pool *= self._headroom(flip_probability)
             found = of_pool * (1 - self.rest.hit) + self._certain_delta(flip_probability, epsilon)
         if found == 0:
             return -math.inf
         return math.log(found / delta) if delta > 0 and not math.isnan(found) else math.inf
 
-    def is_excess_reliable(self, flip_probability: float, delta: float) -> bool:
+    def is_excess_final(self, flip_probability: float, delta: float) -> bool:
         """Returns False if a pool can miss ``delta`` by its own bound, although a block around it meets it.
 
-        Both bounds are valid then. They differ by rounding, or because ``block_divergences`` limits its factors if
-        very many labels are flipped, and adds the probability that this loses to delta.
+        Both bounds are valid then, and differ by rounding. A search that leaves headroom ignores this difference.
         """
-        if self.case is not Case.POOL or self.size > LARGEST_BLOCKS:
+        if self.case is not Case.POOL or self.size > LARGEST_BLOCKS or self._headroom(flip_probability) > 1:
             return True
-        is_precise = roster_blocks.rounding(np.array([self.size]))[0] <= _UNNOTICED * delta
-        return bool(is_precise) and self.size * flip_probability <= roster_blocks.MANY_FLIPS
+        return bool(roster_blocks.rounding(np.array([self.size]))[0] <= _UNNOTICED * delta)
 
     def deciding_delta(self, flip_probability: float, epsilon: float, delta: float) -> float | None:
         """Returns a number that is at most ``delta`` exactly if the roster fits, or None if its pools must be tried."""
@@ -212,6 +211,9 @@ class TwoClassRoster:
         """Returns the largest delta over all numbers of answering members, if these do not agree on a pool."""
         needed, pools = (0, [self.holding]) if self.case is Case.LATE else (self.holding, range(self.size, 0, -1))
         return open_pools.worst_delta(self.size, needed, pools, self.rest.known, flip_probability, epsilon)
+
+    def _headroom(self, flip_probability: float) -> float:
+        return float(roster_blocks.headroom(np.array([self.rest.members]), np.array([flip_probability]))[0])
 
     def _added_delta(self, flip_probability: float, epsilon: float) -> float:
         return added_delta(self.size, self.holding, flip_probability, epsilon, case=self.case)

@@ -10,6 +10,9 @@ from collections.abc import Mapping
 
 from msgspec import structs
 
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS
 from p2p_labeldp.results.result import ClusterResult
 
 EARLIER = 1.06  # version 0.1.0 stated up to 6 % more than necessary for a learner with colluders: still true
@@ -20,6 +23,8 @@ EARLIER_UNSIGNED = {
 """Why the statements of these engines are unsigned, in the words of earlier versions."""
 _WITHOUT_LATE_MEMBERS = "0.1.0"
 _WITH_BIAS_AS_A_TERM = re.compile(r"0\.[3-6]\.")
+_WITH_CUT_FACTORS = re.compile(r"0\.([1-9]|1[0-6])\.")
+_FEW_FLIPS = 2000  # expected flips up to which those versions cut no factor within 6.5 standard deviations
 _RULES_OF_0_3: dict[str | None, str] = {
     "curious": "Rule: agreed pool, for a curious learner. Epsilon holds only if the learner follows the protocol and"
     " does not watch the network, and the remaining members reach each other. Otherwise the local epsilon holds. This"
@@ -55,6 +60,27 @@ def with_looser_epsilon(calculated: ClusterResult, stated: float, versions: Mapp
     if had_looser_bound and stated > calculated.epsilon:
         return structs.replace(calculated, epsilon=min(stated, calculated.local_epsilon))
     return calculated
+
+
+def with_cut_factors(
+    calculated: ClusterResult, holding_minimum: int, stated: float, versions: Mapping[str, str]
+) -> ClusterResult:
+    """Returns the guarantee of a two-class roster with thousands of flips with the ``stated`` epsilon, if that is true.
+
+    Up to 0.16.0, two factors were cut instead of centred (``accounting.distributions.block_divergences``), so epsilon
+    lay anywhere between today's and the local one. Where the cut did no harm, it can be slightly below today's, because
+    the search left no headroom (``roster_blocks.headroom``). Such an epsilon has to pass today's check.
+    """
+    size, flip = calculated.size, calculated.flip_probability
+    if flip is None or size * flip <= _FEW_FLIPS or size > LARGEST_BLOCKS:
+        return calculated
+    if not _WITH_CUT_FACTORS.match(versions.get("p2p_labeldp", "")):
+        return calculated
+    if stated >= calculated.epsilon:
+        return structs.replace(calculated, epsilon=min(stated, calculated.local_epsilon))
+    rule = Rule.of(calculated.adversary)
+    holds = rule.pool and planning.roster_fits(size, holding_minimum, flip, stated, calculated.delta, rule=rule)
+    return structs.replace(calculated, epsilon=stated) if holds else calculated
 
 
 def is_slightly_weaker(stated: float, calculated: float) -> bool:

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from support import depth
 
-from p2p_labeldp.accounting import coalition, planning, pool_search
+from p2p_labeldp.accounting import coalition, planning, pool_search, two_class_rosters
 from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import roster_blocks
@@ -78,7 +78,7 @@ def test_a_search_whose_single_pool_is_bounded_too_loosely_asks_all_pools(monkey
     ratio_of_pool = roster_blocks.ratio_of_pool
     monkeypatch.setattr(roster_blocks, "ratio_of_pool", lambda *arguments: 2 * ratio_of_pool(*arguments))
     assert pool_search.least_epsilon(roster, 0.1, 1 / 400) > expected
-    monkeypatch.setattr(roster_blocks, "MANY_FLIPS", 1)
+    monkeypatch.setattr(two_class_rosters, "_UNNOTICED", 0.0)
     assert pool_search.least_epsilon(roster, 0.1, 1 / 400) == expected
 
 
@@ -99,10 +99,3 @@ def test_the_first_guess_suits_the_most_extreme_targets(classes):
 
     assert flip_for(1e-300) == pytest.approx(1 - 1 / classes)
     assert flip_for(1e200) == 1e-12
-
-
-def test_a_roster_with_thousands_of_flips_keeps_the_batches_of_stored_statements():
-    """The rounding itself differs between processors, so no epsilon of such a roster can be expected here."""
-    size = np.array([20_000])
-    assert roster_blocks._batch_size(size, np.array([0.35])) == 192
-    assert roster_blocks._batch_size(size, np.array([0.05])) < 10

@@ -12,6 +12,10 @@ from p2p_labeldp.mechanisms.log_odds import factor_of
 
 Ints = npt.NDArray[np.int64]
 
+_LARGEST_EXPONENT = 600.0  # a larger factor is cut, which truncates its distribution
+_LARGEST_CENTRED = 300.0  # the same in a centred row; the product of two such factors cannot overflow
+_NOTICED = 1e-10  # probability whose loss stands out from the rounding of ln N!, which is about 3e-11 for 20,000
+
 
 def _half_widths(variance: Floats, cut: Floats) -> Ints:
     """Returns the distances from the mean, rounded up, beyond which Bernstein's bound on a tail is at most ``cut``."""
@@ -67,15 +71,19 @@ def divergences(
     usable = (ones >= 0) & (ones < low[:, None])
     fraction = np.where(usable, ones, 0) / low[:, None]
     middle = np.clip(((distribution * ones[:, :-1]).sum(axis=1) + 0.5) / low, 0.25 / low, 1 - 0.25 / low)
-    # P(T = t | fraction) = P(T = t | middle) (miss/middle's)^N (odds/middle's)^t: no factor overflows
+    # P(T = t | fraction) = P(T = t | middle) (miss/middle's)^N (odds/middle's)^t
     log_miss = np.where(usable, np.log1p(-fraction), -np.inf) - np.log1p(-middle)[:, None]
     with np.errstate(divide="ignore"):
         log_odds = np.maximum(np.log(fraction) - np.log1p(-fraction), -1e290)
     log_odds -= (np.log(middle) - np.log1p(-middle))[:, None]
     first, last = _window_of_reports(low, distribution, ones, middle, reports, cut)
     count = int((last - first).max()) + 1
-    powers = _powers(log_odds, first, count)
-    missed = np.exp(np.minimum(reports[:, :, None] * log_miss[:, None, :], 600.0))
+    # With thousands of flips, one factor is huge and the other tiny. So the power ``centre`` of the odds changes sides.
+    centre = _centres(distribution, fraction, log_miss, log_odds, middle, reports)
+    largest = np.where(centre > 0, _LARGEST_CENTRED, _LARGEST_EXPONENT)[:, None, None]
+    powers = _powers(log_odds, first - centre, count, largest)
+    moved = centre[:, None] * log_odds
+    missed = np.exp(np.minimum(reports[:, :, None] * log_miss[:, None, :] + moved[:, None, :], largest))
     t = first[:, None, None] + np.arange(count)
     at_middle = binomial_probabilities(reports[:, :, None], t, middle[:, None, None]) * (t <= last[:, None, None])
     zero = (distribution[:, None] * missed[:, :, :-1]) @ powers[:, :-1] * at_middle
@@ -104,14 +112,29 @@ def _window_of_reports(
     return first, last
 
 
-def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
-    """Returns odds^t for t = first .. first + count - 1, shape (n, fractions, count).
+def _centres(
+    distribution: Floats, fraction: Floats, log_miss: Floats, log_odds: Floats, middle: Floats, reports: Ints
+) -> Ints:
+    """Returns a typical number of reported ones for each row whose factors must be centred, and 0 for the others.
+
+    Any centre gives an upper bound. But it changes the rounding, which shows in the last digit of a large roster's
+    epsilon and can decide whether a plan fits. So a row is centred only if cutting its factors would lose more than
+    ``_NOTICED``. Its delta then falls by more than rounding can raise it, and all other rows keep their digits.
+    """
+    typical = reports[:, reports.shape[1] // 2]
+    is_cut = typical[:, None] * np.maximum(log_miss, fraction * log_odds) > _LARGEST_EXPONENT
+    lost = (distribution * is_cut[:, :-1]).sum(axis=1)
+    return np.where(lost > _NOTICED, np.rint(typical * middle).astype(np.int64), 0)
+
+
+def _powers(log_odds: Floats, first: Ints, count: int, largest: Floats) -> Floats:
+    """Returns odds^t for t = first .. first + count - 1, shape (n, fractions, count). It is cut near e^``largest``.
 
     Each power is a product of two factors, which saves calls of exp. The fractions are the inner axis of that product,
     because NumPy is slow on a short one.
     """
     eights = first[:, None] + np.arange(0, count, 8)
-    coarse = np.exp(np.minimum(eights[:, :, None] * log_odds[:, None, :], 600.0))
+    coarse = np.exp(np.minimum(eights[:, :, None] * log_odds[:, None, :], largest))
     fine = np.exp(np.minimum(np.arange(8)[:, None] * log_odds[:, None, :], 80.0))
     product = coarse[:, :, None, :] * fine[:, None, :, :]
     powers: Floats = product.reshape(len(first), -1, log_odds.shape[1])[:, :count].mT

@@ -40,7 +40,8 @@ from p2p_labeldp.accounting.distributions.block_divergences import Ints, binomia
 
 BATCH = 192  # blocks whose arrays are computed together; they stay in the processor's cache
 BATCH_MEMBERS = 30_000  # limits a batch of large rosters likewise: its blocks times their members
-MANY_FLIPS = 3000  # expected flips up to which ``divergences`` limits no factor within eight standard deviations
+MANY_FLIPS = (6000, 7000)  # expected flips between which ``headroom`` rises from 1 to ``HEADROOM``
+HEADROOM = 1.05
 STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
 MANY_NODES = 64  # most steps in the number of reports at which a single case is evaluated
 TERMS = 12  # terms of a binomial tail that are summed; a geometric series bounds the rest
@@ -231,7 +232,7 @@ def _delta_ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Flo
     low = unknown - (np.minimum(max_unlike, (unknown - 1) // 2) - min_unlike)
     ratios = np.empty(len(roster))
     order = np.lexsort((rosters.size[roster], min_unlike))
-    batch = _batch_size(rosters.size[roster], rosters.flip[roster])
+    batch = min(BATCH, 1 + BATCH_MEMBERS // int(rosters.size[roster].max()))
     for start in range(0, len(roster), batch):
         part = order[start : start + batch]
         i = roster[part]
@@ -246,15 +247,14 @@ def _delta_ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Flo
     return ratios
 
 
-def _batch_size(size: Ints, flip: Floats) -> int:
-    """Returns the number of blocks that are computed together.
+def headroom(size: Ints, flip: Floats) -> Floats:
+    """Returns the factor by which a search overstates the delta of the one pool that it solves for, for each roster.
 
-    Above ``MANY_FLIPS``, delta hardly changes with epsilon, so the rounding within a batch shows in the epsilon of a
-    signed statement. There the size must not change, or else stored statements would no longer verify.
+    With very many flips, thousands of cases have nearly the worst delta. At a value that this pool only just meets,
+    ``first_failures`` would have to evaluate them one by one, which takes minutes. With some room, blocks settle them.
+    The factor rises gradually, so that delta still falls as the flip probability grows. It raises epsilon by 0.3 %.
     """
-    if (size * flip).max() > MANY_FLIPS:
-        return BATCH
-    return min(BATCH, 1 + BATCH_MEMBERS // int(size.max()))
+    return np.interp(size * flip, MANY_FLIPS, (1.0, HEADROOM))
 
 
 def rounding(size: Ints) -> Floats:

@@ -164,10 +164,16 @@ def _calculate_guarantees(
             return class_statements.calculated(rosters, config, classes, without_pool=without_pool)
     clusters = round_guarantees.of_clusters(rosters, config, classes, without_pool=without_pool)
     if statement.versions.get("p2p_labeldp") != __version__:
-        from p2p_labeldp.migrations.statements import with_looser_epsilon  # migration: very large rosters up to 0.6.0
+        # migration: very large rosters up to 0.6.0, and rosters with thousands of flips up to 0.16.0
+        from p2p_labeldp.migrations.statements import with_cut_factors, with_looser_epsilon
 
         pairs = zip(clusters, statement.clusters, strict=True)
         clusters = [with_looser_epsilon(cluster, stated.epsilon, statement.versions) for cluster, stated in pairs]
+        if classes == 2 and config.exchange.kind != PERMUTE:
+            clusters = [
+                with_cut_factors(cluster, roster.holding_minimum, stated.epsilon, statement.versions)
+                for cluster, roster, stated in zip(clusters, rosters, statement.clusters, strict=True)
+            ]
     return clusters, round_guarantees.of_views(rosters, clusters, config, classes, without_pool=without_pool)
 
 
