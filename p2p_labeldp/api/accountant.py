@@ -6,6 +6,7 @@ import os
 import reprlib
 import threading
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from functools import partial
 from numbers import Real
 from typing import TYPE_CHECKING, Any, overload
 
@@ -77,6 +78,8 @@ class Accountant:
     - Repeated releases with delta = 0, such as the reports of private updates, are each replaced by randomized response
       with the same epsilon. That reveals at least as much, and so gives an upper bound too.
     - For releases about different people, the total is the largest of their costs. It is exact if each of them is.
+    - If people were in many different sets of releases, only the costliest are added up in full. A coarser grid bounds
+      the others, which adds at most 2 %.
 
     If there is no method for a total, the accountant raises ``UnsupportedComposition``. One such case is a round that
     reuses the flipped labels of an earlier round, but has different clusters.
@@ -271,7 +274,7 @@ class Accountant:
         if at is None:
             raise ConfigurationError("missing; a number above 0 and below 1 is needed, 1e-5 for example", field="delta")
         colluders_of(view)
-        return _each(at, "delta", lambda value: self._history.epsilon(view, value))
+        return _each(at, "delta", partial(self._history.epsilons, view))
 
     @overload
     def delta(self, epsilon: float, *, view: str = LEARNER) -> float: ...
@@ -286,7 +289,7 @@ class Accountant:
             view: The adversary: ``learner``, ``learner+N`` (with N members), ``learner+all`` or ``models``.
         """
         colluders_of(view)
-        return _each(epsilon, "epsilon", lambda value: self._history.delta(view, value))
+        return _each(epsilon, "epsilon", partial(self._history.deltas, view))
 
     @property
     def parts(self) -> tuple[AnyRelease, ...]:
@@ -423,7 +426,7 @@ class Accountant:
                 largest, delta = self._budget
                 if claims := _claims(history.releases):
                     raise BudgetExhausted(f"epsilon is {claims[0]}, so it fits no budget; nothing was released")
-                if (spent := history.epsilon(LEARNER, delta)) > largest:
+                if (spent := history.epsilons(LEARNER, [delta])[0]) > largest:
                     raise BudgetExhausted(
                         f"epsilon would be {spent:.4g} at delta {delta:g}, above the budget of {largest:g}; nothing was"
                         " released"
@@ -475,11 +478,11 @@ def _numbers(values: object, name: str) -> Floats:
     return array.astype(np.float64)
 
 
-def _each(values: object, name: str, of: Callable[[float], float]) -> float | Floats:
-    """Applies ``of`` to a number, or to each element of an array."""
+def _each(values: object, name: str, of: Callable[[list[float]], Floats]) -> float | Floats:
+    """Applies ``of`` to a number, or to all elements of an array at once."""
     numbers = _numbers(values, name)
-    results = [of(float(value)) for value in numbers.flat]
-    return np.array(results).reshape(numbers.shape) if numbers.ndim else results[0]
+    results = of(numbers.ravel().tolist())
+    return results.reshape(numbers.shape) if numbers.ndim else float(results[0])
 
 
 class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):

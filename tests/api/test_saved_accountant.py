@@ -9,6 +9,7 @@ import pytest
 
 from p2p_labeldp import Accountant
 from p2p_labeldp.accounting.ledger import sum_of_releases, worst_label
+from p2p_labeldp.accounting.ledger.option_table import OptionTable
 from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError
 
@@ -95,8 +96,10 @@ def test_the_work_grows_linearly_if_every_release_differs():
     def option(number):
         return frozenset({(CROSSING[number % 2], 1), (pure(0.001 + number * 1e-6), 1)})
 
-    [counts] = worst_label.candidates([[option(2 * month), option(2 * month + 1)] for month in range(36)])
-    assert sum(len(joined.options) for joined in counts) == 9 * worst_label.MOST_COMBINATIONS
+    months = [OptionTable.of([option(2 * month), option(2 * month + 1)]) for month in range(36)]
+    table = worst_label.candidates(months)
+    assert len(table) == 1
+    assert sum(len(joined.options) for joined in table.releases(0)) == 9 * worst_label.MOST_COMBINATIONS
 
 
 def test_the_text_does_not_depend_on_the_ids():

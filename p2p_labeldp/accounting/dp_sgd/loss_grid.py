@@ -14,10 +14,11 @@ The library has no public way to read the masses of a distribution, so this modu
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.dp_sgd import gaussian
 
 if TYPE_CHECKING:
@@ -32,6 +33,14 @@ _FEW_POINTS = 1000
 """Largest number of sums that dp-accounting adds up one by one, which has other rounding errors than a convolution."""
 _BLOCK = 1000
 """Number of copies that are composed at once if all are too many. Their sum can then get a coarser grid."""
+
+
+class Points(NamedTuple):
+    """The finite losses of a distribution with their probabilities, and the probability of an infinite loss."""
+
+    losses: Floats
+    masses: Floats
+    infinite: float
 
 
 def repeated(losses: PrivacyLossDistribution, times: int) -> PrivacyLossDistribution:
@@ -87,6 +96,13 @@ def symmetric(masses: DensePLDPmf) -> PrivacyLossDistribution:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
     return PrivacyLossDistribution(masses)
+
+
+def points(losses: PrivacyLossDistribution) -> Points:
+    """Returns the points of a symmetric distribution, without those to which rounding gave a negative mass."""
+    masses = _masses(losses)
+    places = np.flatnonzero(masses._probs > 0)
+    return Points((places + masses._lower_loss) * masses._discretization, masses._probs[places], masses._infinity_mass)
 
 
 def bytes_of(losses: PrivacyLossDistribution) -> int:

@@ -1,19 +1,20 @@
 """Records which label was in which releases, and finds the labels that can have the largest privacy loss."""
 
-import operator
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property, reduce
+from functools import cached_property
 
 import msgspec
+import numpy as np
 
-from p2p_labeldp.accounting.ledger import sum_of_releases, worst_label
+from p2p_labeldp.accounting.distributions.binomial import Floats
+from p2p_labeldp.accounting.ledger import largest_total, sum_of_releases, worst_label
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds
+from p2p_labeldp.accounting.ledger.option_table import OptionTable
 from p2p_labeldp.accounting.ledger.peer_ids import check_peers
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, Release, UpdateRounds
-from p2p_labeldp.accounting.ledger.worst_label import Option
-from p2p_labeldp.accounting.ranges import usual_delta
+from p2p_labeldp.accounting.ranges import check_delta, check_epsilon, usual_delta
 from p2p_labeldp.errors import UnsupportedComposition
 
 AnyRelease = LabelRounds | MaskedSums | NoisySteps | PureRelease | UpdateRounds
@@ -82,13 +83,15 @@ class History:
         releases[index] = msgspec.structs.replace(more, rounds=last.rounds + more.rounds)
         return replace(self, releases=tuple(releases))
 
-    def epsilon(self, view: str, delta: float) -> float:
-        """Returns epsilon at ``delta`` over all releases, for the label with the largest privacy loss."""
-        return max(sum_of_releases.epsilon(counts, view, delta) for counts in self._worst_counts)
+    def epsilons(self, view: str, deltas: Iterable[float]) -> Floats:
+        """Returns epsilon over all releases at each of the ``deltas``, for the label with the largest privacy loss."""
+        targets = np.array([check_delta(delta) for delta in deltas])
+        return largest_total.epsilons(self._candidates, view, targets)
 
-    def delta(self, view: str, epsilon: float) -> float:
-        """Returns delta at ``epsilon`` over all releases, for the label with the largest privacy loss."""
-        return max(sum_of_releases.delta(counts, view, epsilon) for counts in self._worst_counts)
+    def deltas(self, view: str, epsilons: Iterable[float]) -> Floats:
+        """Returns delta over all releases at each of the ``epsilons``, for the label with the largest privacy loss."""
+        targets = np.array([check_epsilon(epsilon) for epsilon in epsilons])
+        return largest_total.deltas(self._candidates, view, targets)
 
     @property
     def default_delta(self) -> float | None:
@@ -96,7 +99,7 @@ class History:
         sizes = [release.smallest for release in self.releases if isinstance(release, LabelRounds)]
         return usual_delta(min(sizes)) if min(sizes, default=1) > 1 else None
 
-    @property
+    @cached_property
     def periods(self) -> tuple[Period, ...]:
         """The periods of ``unnamed``, and then that of the releases whose peer ids are known."""
         return (*self.unnamed, tuple(sorted(set(self.of_peer.values())))) if self.of_peer else self.unnamed
@@ -110,23 +113,20 @@ class History:
     def largest_counts(self) -> Counter[Release]:
         """For each kind of release, how many such releases contain the same label, at most."""
         largest: Counter[Release] = Counter()
-        for options in self._options:
-            largest.update(reduce(operator.or_, (Counter(dict(option)) for option in options)))
+        for table in self._options:
+            largest.update(dict(zip(table.kinds, table.counts.max(axis=0).tolist(), strict=True)))
         return largest
 
     @cached_property
-    def _worst_counts(self) -> list[Counter[Release]]:
+    def _candidates(self) -> OptionTable:
         """Number of releases of each kind, for each label that could have the largest epsilon."""
         return worst_label.candidates(self._options)
 
     @cached_property
-    def _options(self) -> list[list[Option]]:
+    def _options(self) -> list[OptionTable]:
         """For each period, the number of releases of each kind in those subsets that could cost the most."""
         kinds = sum_of_releases.kinds(self.releases)
-        return [
-            worst_label.largest(frozenset(Counter(kinds[index] for index in subset).items()) for subset in period)
-            for period in self.periods
-        ]
+        return [OptionTable.of_subsets(period, kinds).largest() for period in self.periods]
 
 
 def _last_rounds(releases: Sequence[AnyRelease]) -> int | None:

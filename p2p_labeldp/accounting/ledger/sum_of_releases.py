@@ -36,7 +36,7 @@ def epsilon(releases: Counts, view: str, delta: float) -> float:
     count = sum(releases.values())
     if count <= 1:
         return max((release.epsilon(view, target) for release in releases), default=0.0)
-    basic = sum(times * _cached_epsilon(release, view, target / count) for release, times in releases.items())
+    basic = sum(times * own_epsilon(release, view, target / count) for release, times in releases.items())
     remaining = target - rounding(releases, view)
     if target < LEAST_DELTA or remaining <= 0 or basic == 0:
         return basic
@@ -85,8 +85,8 @@ def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> Priv
 
 
 @lru_cache(maxsize=1024)
-def _cached_epsilon(release: Release, view: str, delta: float) -> float:
-    """Keeps a release's epsilon, because it can take a tenth of a second, and many labels share the release."""
+def own_epsilon(release: Release, view: str, delta: float) -> float:
+    """Returns a release's epsilon. It is kept, because it can take a tenth of a second, and many labels share it."""
     return release.epsilon(view, delta)
 
 
