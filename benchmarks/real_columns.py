@@ -124,11 +124,11 @@ def kind_of(question: Finding) -> str:
     """Returns the kind of a question. Those about a leak share one, so their words tell them apart."""
     if question.kind != "disclosure":
         return question.kind
-    if question.reads_labels:
-        return "revealing column"
     if about_several_rows([question.saved]):
-        return "several rows"
-    return "personal column" if "may identify" in question.text else "row numbers"
+        return "copied rows" if question.reads_labels else "several rows"
+    if question.reads_labels:
+        return "column that stands out" if "far more" in question.text else "revealing column"
+    return "personal column" if "may identify" in question.text else "identifier"
 
 
 def questions_on(path: Path) -> dict[str, list[Finding]]:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import row_hashes
+from p2p_labeldp.data.user_tables.disclosure.public_column import row_hashes
 from p2p_labeldp.learning.class_calibration import ClassCalibration
 from p2p_labeldp.learning.terms import Floats
 

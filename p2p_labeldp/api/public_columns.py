@@ -4,53 +4,21 @@ With ``groups``, the release itself does not read ``X``. It can then have texts 
 """
 
 import reprlib
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.clustering import Floats, Ids
-from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.disclosure import release_questions
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import row_hashes
+from p2p_labeldp.data.user_tables.cells import Cells, cell_text
+from p2p_labeldp.data.user_tables.disclosure import public_column, release_questions
+from p2p_labeldp.data.user_tables.disclosure.gate import Publication
+from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn, row_hashes
 from p2p_labeldp.errors import ConfigurationError
 
 _SPARSE_COLUMNS = 100  # that are made dense, for each of three ways to stand out
 _SPARSE_ROWS = 50_000
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PublicColumns:
-    """The columns of ``X``. Of a large sparse matrix, these are the ones that go most with the label, in some rows.
-
-    Args:
-        features: Finite numbers, shape (rows, d). A text is its rank, and a gap is a number below all others.
-        names: Name of each of these columns.
-        labels: Class index of each of these rows.
-        texts: The different texts of each column that has texts.
-        sparse: The whole of a sparse ``X``, by columns.
-    """
-
-    features: Floats
-    names: Sequence[str]
-    labels: Ids
-    texts: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    sparse: Any = None
-
-    def whole(self, among: Iterable[str]) -> Iterator[Floats]:
-        """Yields these of the columns with all their rows."""
-        chosen = set(among)
-        for name, column in zip(self.names, self.features.T, strict=True):
-            if name in chosen:
-                yield column if self.sparse is None else self.sparse[:, [int(name[1:])]].toarray().ravel()
-
-    def hashes(self) -> npt.NDArray[np.uint64]:
-        """Returns a number for each row of ``X``, which only equal rows share."""
-        if self.sparse is None:
-            return row_hashes(self.features.T)
-        return row_hashes([self.sparse @ np.random.default_rng(0).random(self.sparse.shape[1])])
 
 
 def names_of(X: Any, rows: int) -> list[str]:
@@ -86,19 +54,30 @@ def kept(keep: Any, names: Sequence[str]) -> frozenset[str]:
     return frozenset(found)
 
 
-def read(X: Any, names: Sequence[str], labels: Ids) -> PublicColumns:
-    """Returns the columns of ``X``, which has these ``names_of`` its columns."""
+def read(X: Any, names: Sequence[str], labels: Ids) -> Publication:
+    """Returns what ``X`` publishes, which has these ``names_of`` its columns."""
     if hasattr(X, "tocsc"):
         return _of_sparse(X, labels)
+    index = X.index.factorize()[0] * 1.0 if getattr(getattr(X, "index", None), "has_duplicates", False) else None
+    return Publication(columns=_columns(X, names, len(labels)) if names else (), labels=labels, index=index)
+
+
+def whole(X: Any, publication: Publication, among: Collection[str]) -> Iterator[Floats]:
+    """Yields these of the columns with all their rows, also those of a sparse ``X``."""
+    for column in publication.columns:
+        if column.name in among and hasattr(X, "tocsc"):
+            yield X.reshape(X.shape[0], -1).tocsc()[:, [int(column.name[1:])]].toarray().ravel()
+        elif column.name in among:
+            yield column.values
+
+
+def _columns(X: Any, names: Sequence[str], rows: int) -> list[PublicColumn]:
     if keys := _keys_of(X):
-        return _of_columns((X[key] for key in keys), names, labels)
+        return list(map(_column, names, (X[key] for key in keys), strict=True))
     try:
-        features = np.asarray(X, dtype=np.float64).reshape(len(labels), len(names))
+        return public_column.of_array(_finite(np.asarray(X, dtype=np.float64)).reshape(rows, len(names)), names)
     except TypeError, ValueError:
-        return _of_columns(_as_array(X).reshape(len(labels), len(names)).T, names, labels)
-    if not np.isfinite(features).all():
-        return _of_columns(features.T, names, labels)
-    return PublicColumns(features=np.asfortranarray(features), names=names, labels=labels)  # checks read whole columns
+        return list(map(_column, names, _as_array(X).reshape(rows, len(names)).T, strict=True))
 
 
 def _keys_of(X: Any) -> list[Any]:
@@ -117,47 +96,34 @@ def _as_array(X: Any) -> npt.NDArray[Any]:
         return np.fromiter(X, dtype=object)
 
 
-def _of_columns(columns: Iterable[Any], names: Sequence[str], labels: Ids) -> PublicColumns:
-    features = np.empty((len(labels), len(names)), order="F")
-    texts = {}
-    for place, (name, column) in enumerate(zip(names, columns, strict=True)):
-        try:
-            features[:, place] = _finite(np.asarray(column, dtype=np.float64))
-        except TypeError, ValueError:
-            cells = Cells.of(map(str, column))
-            features[:, place] = _ranks(cells.texts)[cells.codes]
-            texts[name] = cells.texts
-    return PublicColumns(features=features, names=names, labels=labels, texts=texts)
+def _column(name: str, values: Any) -> PublicColumn:
+    try:
+        return PublicColumn(name, _finite(np.asarray(values, dtype=np.float64)))
+    except TypeError, ValueError:
+        return PublicColumn.of_cells(name, Cells.of(map(cell_text, values)))
 
 
-def _ranks(texts: Sequence[str]) -> Ids:
-    return np.argsort(np.argsort(np.array(texts, dtype=object)))
+def _finite(values: Floats) -> Floats:
+    """An infinite number counts as a gap."""
+    return np.where(np.isinf(values), np.nan, values) if np.isinf(values).any() else values
 
 
-def _finite(column: Floats) -> Floats:
-    """Gives gaps a value of their own, because it can depend on the label who has one."""
-    known = column[np.isfinite(column)]
-    below, above = known.min(initial=0) - 1, known.max(initial=0) + 1
-    return np.nan_to_num(column, nan=below, neginf=below, posinf=above)
-
-
-def _of_sparse(X: Any, labels: Ids) -> PublicColumns:
+def _of_sparse(X: Any, labels: Ids) -> Publication:
+    """Of a large matrix, this has the columns that go most with the label, in some rows. Copies stay together."""
     from scipy import sparse
 
     matrix = sparse.csc_array(X.reshape(len(labels), -1), dtype=np.float64, copy=True)
-    matrix.data = _finite(matrix.data)
+    matrix.data = np.nan_to_num(matrix.data, nan=-1, posinf=-1, neginf=-1)
     matrix.sum_duplicates()
     matrix.eliminate_zeros()
     has_value = abs(matrix.sign())
     scores = (_explained_by_label(matrix, labels), _explained_by_label(has_value, labels), np.diff(matrix.indptr))
     columns = np.unique(np.concatenate([np.argsort(score)[-_SPARSE_COLUMNS:] for score in scores]))
-    rows = np.sort(np.random.default_rng(0).permutation(len(labels))[:_SPARSE_ROWS])
-    return PublicColumns(
-        features=matrix[:, columns].tocsr()[rows].toarray(order="F"),
-        names=[f"x{column}" for column in columns],
-        labels=labels[rows],
-        sparse=matrix,
-    )
+    hashes = row_hashes([matrix @ np.random.default_rng(0).random(matrix.shape[1])])
+    rows = np.sort(np.argsort(hashes)[-_SPARSE_ROWS:])
+    features = matrix[:, columns].tocsr()[rows].toarray(order="F")
+    names = [f"x{column}" for column in columns]
+    return Publication(columns=public_column.of_array(features, names), labels=labels[rows], hashes=hashes[rows])
 
 
 def _explained_by_label(matrix: Any, labels: Ids) -> Floats:

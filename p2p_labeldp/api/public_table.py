@@ -18,7 +18,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberC
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding, left_out_warnings
 from p2p_labeldp.data.user_tables.own_row import real_names
-from p2p_labeldp.data.user_tables.table import look_at, rows_of
+from p2p_labeldp.data.user_tables.table import Look, look_at, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.network import own_features
@@ -92,7 +92,7 @@ def _of_frame(frame: Any, label_space: LabelSpace, keep: tuple[str, ...]) -> Pub
         rows=rows,
         reading=reading,
         warnings=[*about_header, *left_out_warnings(inspection.findings)],
-        questions=_questions(reading, rows, keep, inspection.findings),
+        questions=_questions(reading, rows, keep, inspection),
     )
 
 
@@ -118,10 +118,9 @@ def _of_numbers(
     )
 
 
-def _questions(
-    reading: TableReading, rows: Floats, keep: Sequence[str], of_reader: Sequence[Finding] = ()
-) -> list[Finding]:
-    findings = [*of_reader, *release_questions.of_public_table(reading, rows, keep=keep)]
+def _questions(reading: TableReading, rows: Floats, keep: Sequence[str], read: Look | None = None) -> list[Finding]:
+    findings = release_questions.of_public_table(reading, rows, keep=keep, rows=read.rows if read else None)
+    findings = [*(read.findings if read else ()), *findings]
     return [finding for finding in findings if finding.stops_release]
 
 

@@ -13,7 +13,7 @@ import numpy.typing as npt
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.api import class_values, release_checks
+from p2p_labeldp.api import class_values
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
@@ -184,8 +184,6 @@ def simulate(
     resolved, table = request.settings, request.table
     kind = kind or kinds.named(resolved.config.mechanism.kind)
     engine = _engine_for(resolved, kind, engine)
-    if X is not None and run_seed is None:
-        release_checks.check_copies(X, y, keep=resolved.config.data.keep)
 
     run = experiment.run(request, engine=engine, seed=run_seed, kind=kind)
 

@@ -13,8 +13,7 @@ from typing import Protocol
 
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.data.user_tables import Finding, UserTable, second_header
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
-from p2p_labeldp.data.user_tables.findings import left_out_warnings, unlabelled_warnings
+from p2p_labeldp.data.user_tables.findings import DISCLOSURE, left_out_warnings, unlabelled_warnings
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.experiment import mixed_columns
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -71,9 +70,9 @@ class JobListener:
         """Hears how a user's table is read, and what it reveals. The ``prefix`` names one of several tables."""
         sentences = [
             *(finding.wording for finding in findings if finding.stops_release),
-            *(() if settings.entry.command == "run" else _about_names(table)),  # the result of a run has such notes
             *second_header.warnings_among(findings),
             *left_out_warnings(findings),
+            *(one.text for one in table.findings if one.kind == DISCLOSURE),  # the dangers of keeping them
             *unlabelled_warnings(findings),
         ]
         for sentence in sentences:
@@ -92,11 +91,3 @@ class DeafListener(JobListener):
 
     def warn(self, text: str) -> None:
         pass
-
-
-def _about_names(table: UserTable) -> list[str]:
-    """Names the columns that are named like the label."""
-    if table.reading is None:
-        return []
-    columns = [column.name for column in table.reading.columns]
-    return disclosure_warnings.named_like_the_label(columns, table.reading.label)

@@ -23,7 +23,7 @@ import numpy as np
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.column_description import Columns
-from p2p_labeldp.data.user_tables.columns import digit_lists, feature_columns, identifier_columns, scales
+from p2p_labeldp.data.user_tables.columns import digit_lists, feature_columns, scales
 from p2p_labeldp.data.user_tables.columns.category_columns import category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import (
     ColumnReading,
@@ -36,13 +36,12 @@ from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs, ev
 from p2p_labeldp.data.user_tables.columns.decisions import Column
 from p2p_labeldp.data.user_tables.columns.digit_lists import DigitLists
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
-from p2p_labeldp.data.user_tables.columns.spellings import ABBREVIATIONS, folded
-from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people
 from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.kept_reading import KeptReading
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.second_header import without_second_header
+from p2p_labeldp.migrations import earlier_identifiers
 
 _SHORT = 53  # rows; in a longer table, only a second header was judged otherwise
 _NOT_THIS_TABLE = "no earlier version read this table in that way"
@@ -100,10 +99,13 @@ class _EarlierReading:
         reading = ((with_steps and number_column(with_steps)) or category_column(column)).reading
         if reading is None or column.keep:
             return reading
-        if isinstance(reading, NumberColumn) and not reading.unit and self._is_identifier(column, reading):
-            return None
-        is_personal = column.choice.kind is None and self._identifies_people(column, reading)
-        return None if is_personal else reading
+        is_numeric = isinstance(reading, NumberColumn)
+        if isinstance(reading, NumberColumn) and not reading.unit:
+            values = reading.values(column.cells)
+            if earlier_identifiers.is_identifier(column, np.unique(values[~np.isnan(values)]), minor=self.minor):
+                return None
+        is_personal = earlier_identifiers.identifies_people(column, is_numeric=is_numeric, minor=self.minor)
+        return None if is_personal and column.choice.kind is None else reading
 
     def _with_steps(self, column: Column) -> Column | None:
         """Returns the column with the numbers that the steps of its scale had, or None if they were categories.
@@ -121,24 +123,6 @@ class _EarlierReading:
         texts = {text: f"{value:.0f}" for text, value in steps.items()} | column.choice.texts
         choice = ColumnChoice(kind=column.choice.kind, texts=texts)
         return Column(column.name, column.cells, column.rows, decimal=column.decimal, choice=choice, keep=True)
-
-    def _is_identifier(self, column: Column, reading: NumberColumn) -> bool:
-        values = reading.values(column.cells)
-        values = np.unique(values[~np.isnan(values)])
-        rows = len(column.cells)
-        if self.minor == 13 or len(values) >= identifier_columns.FEW:
-            has_label = column.has_label or self.minor < 13
-            return identifier_columns.is_identifier(column.name, values, rows=rows, has_label=has_label)
-        is_consecutive = len(values) == rows and np.ptp(values) == rows - 1 and not (values % 1).any()
-        spelled = identifier_columns.words(column.name)
-        has_name = identifier_columns.is_numbered(column.name) or identifier_columns.counts_rows(spelled)
-        return bool(is_consecutive and (has_name or self.minor == 7))
-
-    def _identifies_people(self, column: Column, reading: ColumnReading) -> bool:
-        if self.minor == 12 and all(folded(text) in ABBREVIATIONS for text in filter(None, column.cells.texts)):
-            marked = Cells([text and f"{text}!" for text in column.cells.texts], column.cells.codes)  # no exception yet
-            column = Column(column.name, marked, column.rows, decimal=".", choice=ColumnChoice(), keep=False)
-        return self.minor > 7 and identifies_people(column, is_numeric=isinstance(reading, NumberColumn))
 
 
 LAST_VERSION = _EarlierReading(13)

@@ -114,7 +114,7 @@ def test_a_series_whose_index_disagrees_is_refused():
 @pytest.mark.parametrize("groups", [Y, np.char.add(Y, (IDS > 0).astype(str))], ids=["the classes", "parts of them"])
 def test_groups_that_reveal_the_label_are_refused(function, groups):
     with warnings.catch_warnings(action="ignore"):
-        with pytest.raises(PrivacyError, match=r"^groups: the groups alone reveal the label of 100%"):
+        with pytest.raises(PrivacyError, match=r"^groups: the groups alone reveal almost every label"):
             function(X=X, y=Y, groups=groups)
         function(X=X, y=Y, groups=groups, seed=0)
 

@@ -16,7 +16,7 @@ FUNCTIONS = (p2p_labeldp.simulate, p2p_labeldp.account, p2p_labeldp.plan, p2p_la
 def rows(n=200, seed=0):
     random = np.random.default_rng(seed)
     features = random.normal(size=(n, 3))
-    return features, np.where(features[:, 0] + random.normal(scale=0.2, size=n) > 0, "yes", "no")
+    return features, np.where(features[:, 0] + features[:, 1] + random.normal(scale=0.2, size=n) > 0, "yes", "no")
 
 
 @pytest.mark.parametrize("function", FUNCTIONS)

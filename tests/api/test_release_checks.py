@@ -39,16 +39,26 @@ def fit(features, labels, *, groups=None, peers=None, **options):
 LEAKS = {
     "sorted": (X, np.sort(Y), {}, "^y: the rows are sorted.*; shuffle"),
     "in turn": (X, np.arange(ROWS) % 2, {}, "^y: the rows take turns.*; shuffle"),
-    "column": (FRAME.assign(code=Y), Y, {}, r"^X: 'code' alone reveals the label of 100%.* keep=\['code'\]"),
+    "column": (FRAME.assign(code=Y), Y, {}, r"^X: 'code' alone reveals almost every label.* keep=\['code'\]"),
     "column of an array": (np.column_stack([X, Y == 1]), Y, {}, r"^X: 'x2' alone reveals .* keep=\['x2'\]"),
-    "personal": (FRAME.assign(phone=X[:, 0] * 1e6), Y, {}, r"^X: 'phone' may identify a person.* keep="),
-    "index": (FRAME.sample(frac=1, random_state=0).reset_index(), Y, {}, "^X: 'index' seems to number.* keep="),
-    "index in an array": (FRAME.reset_index().to_numpy(), Y, {}, "^X: 'x0' seems to number the rows.* keep="),
-    "id": (FRAME.assign(patient_id=np.arange(ROWS) * 7), Y, {}, "^X: 'patient_id' seems to number.* keep="),
+    "personal": (FRAME.assign(phone=5_550_000 + 7 * DRAWN), Y, {}, r"^X: 'phone' may identify a person.* keep="),
+    "index": (
+        FRAME.sample(frac=1, random_state=0).reset_index(),
+        Y,
+        {},
+        "^X: 'index' has a whole number of its own.* keep=",
+    ),
+    "index in an array": (FRAME.reset_index().to_numpy(), Y, {}, "^X: 'x0' has a whole number of its own.* keep="),
+    "id": (
+        FRAME.assign(patient_id=np.arange(ROWS) * 7),
+        Y,
+        {},
+        "^X: 'patient_id' has a whole number of its own.* keep=",
+    ),
     "rare class": (X, np.where(np.arange(ROWS) % 70, Y, 9), {}, "^y: the class 9 has fewer than 5 rows.* classes="),
-    "groups": (X, Y, {"groups": Y}, "^groups: the groups alone reveal the label of 100%.*; form the groups"),
+    "groups": (X, Y, {"groups": Y}, "^groups: the groups alone reveal almost every label.*; form the groups"),
     "bagging": (X[DRAWN], Y[DRAWN], {}, "^X: .* rows are copies of others.* peers="),
-    "oversampling": (X[OVERSAMPLED], Y[OVERSAMPLED], {}, "^X: 20 rows are copies of others"),
+    "oversampling": (X[OVERSAMPLED], Y[OVERSAMPLED], {}, "^X: many rows are copies of others"),
     "bagged answers": (*resample(ANSWERS, Y, random_state=0), {}, "^X: .* rows are copies of others"),
 }
 
@@ -116,7 +126,7 @@ FORMS = {
     "a number beside texts": (FRAME.assign(town="Ulm", level=Y + RANDOM.random(ROWS)), "'level' alone reveals"),
     "gaps": (FRAME.assign(stage=np.where(Y == 0, 0, np.nan)), "'stage' alone reveals"),
     "addresses": (FRAME.assign(to=[f"p{i % 9}@example.org" for i in range(ROWS)]), "'to' may identify"),
-    "codes": (FRAME.assign(kit=[f"K{i:03}" for i in range(ROWS)]), "'kit' seems to number"),
+    "codes": (FRAME.assign(kit=[f"K{i:03}" for i in range(ROWS)]), "'kit' has a text of its own"),
     "series": (pd.Series(Y), "'x0' alone reveals"),
     "mapping": ({"age": X[:, 0], "code": Y}, "'code' alone reveals"),
     "arrow": (pa.table({"age": X[:, 0], "code": Y}), "'code' alone reveals"),
@@ -240,8 +250,8 @@ def test_simulate_refuses_copied_rows_unless_they_are_accepted(leak):
 @pytest.mark.parametrize(
     ("features", "labels", "line"),
     [
-        (FRAME.assign(dose=np.where(Y == 1, X[:, 1], np.nan)), Y, "the gaps of 'dose' give labels away"),
-        (X, np.where(np.arange(ROWS) % 70, Y, 9), "label '9' has only 4 rows"),
+        (FRAME.assign(dose=np.where(Y == 1, X[:, 1], np.nan)), Y, "'dose' alone reveals"),
+        (X, np.where(np.arange(ROWS) % 70, Y, 9), "label '9' has fewer than 5 rows"),
     ],
     ids=["gaps", "rare class"],
 )
@@ -269,9 +279,9 @@ def test_federate_refuses_copied_rows_unless_they_are_accepted():
     assert len(federate(**arguments, settings={"data.keep": ["several rows"], "updates.rounds": 1}).predict(X)) == ROWS
 
 
-def test_an_id_that_is_left_out_shows_simulate_that_equal_rows_are_no_copies():
-    people = FRAME.iloc[DRAWN].assign(patient_id=np.arange(ROWS))
-    assert simulate(people, Y[DRAWN]).result.peers
+def test_new_numbers_for_the_rows_do_not_hide_copies():
+    with pytest.raises(PrivacyError, match="are copies of others"):
+        simulate(FRAME.iloc[DRAWN].reset_index(drop=True).assign(record_id=np.arange(ROWS)), Y[DRAWN])
 
 
 @pytest.mark.parametrize("call", [release_labels, fit, simulate])

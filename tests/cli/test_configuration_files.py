@@ -58,6 +58,7 @@ def test_small_table_gets_the_notes_and_the_clusters_of_the_command(told, source
 @pytest.mark.medium
 def test_larger_table_keeps_the_default_and_is_told_the_suggestion(told):
     write(Path("t.csv"), lines(1000))
+    Path("mine.toml").write_text(TABLE + 'keep = ["age"]\n')  # in so many rows, it clearly stands out
     suggested = json.loads(told("run mine.toml --suggest --json").out)["clusters"]
     note = f"is {suggested} clusters, but it gets 15; to change that, set clusters.count or use --clusters {suggested}"
     assert note in told(f"run mine.toml {FAST} --out saved").err

@@ -88,7 +88,7 @@ def test_the_other_boxes_of_the_labels_question_are_named(capsys, tmp_path, name
     rows = [[str(20.5 + i * 7 % 53), *(ticked if i % 4 == box else empty for box in range(4))] for i in range(200)]
     table = write(tmp_path / "t.csv", rows, header=",".join(["age", *boxes]))
     assert main(["look", str(table), "--label", boxes[0]]) == 0
-    assert f"{', '.join(map(repr, boxes[1:]))} together reveal the label of 100%" in capsys.readouterr().out
+    assert f"{', '.join(map(repr, boxes[1:]))} together reveal labels" in capsys.readouterr().out
 
 
 def test_the_suggested_label_comes_first_among_many(capsys, tmp_path):

@@ -35,7 +35,7 @@ KEPT_AS_STORED = "the round keeps the columns that it has stored"
 SHOWN = "can still see cells of 'name'"
 OTHER_ROUND = "with other parameters"
 STOPPED = 143
-ANSWER = "--read=trust:6 - No opinion="
+ANSWERS = ["--read=trust:6 - No opinion=", "--keep=zip"]
 
 
 @pytest.fixture(autouse=True)
@@ -138,7 +138,7 @@ def test_the_same_call_continues_the_round_of_an_earlier_release(recwarn):
 def test_a_round_resumes_from_its_stored_columns_whatever_the_rules_become(learner, monkeypatch, name):
     command = [
         *COMMANDS[name],
-        *(["--set=data.read=['trust:6 - No opinion=']", "--set=data.keep=['zip']"] if "labelled" in name else [ANSWER]),
+        *(["--set=data.read=['trust:6 - No opinion=']", "--set=data.keep=['zip']"] if "labelled" in name else ANSWERS),
     ]
     assert learner(*command)[0] == STOPPED
     assert KEPT_AS_STORED not in learner(*command)[1]
@@ -160,13 +160,13 @@ def test_a_call_resumes_from_its_stored_columns(monkeypatch, recwarn):
 
 @pytest.mark.parametrize("change", ["--leave-out=commute", "--read=commute:Bus=Car", "--read=creatinine:category"])
 def test_stored_columns_do_not_overrule_what_the_user_has_changed(learner, change):
-    command = [*COMMANDS["survey"], ANSWER]
+    command = [*COMMANDS["survey"], *ANSWERS]
     learner(*command)
     assert OTHER_ROUND in learner(*command, change)[1]
 
 
 def test_stored_columns_do_not_hide_a_changed_table(learner):
-    command = [*COMMANDS["survey"], ANSWER]
+    command = [*COMMANDS["survey"], *ANSWERS]
     learner(*command)
     Path("questions.csv").write_text("".join(Path("questions.csv").read_text().splitlines(keepends=True)[:-1]))
     assert OTHER_ROUND in learner(*command)[1]

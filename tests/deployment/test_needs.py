@@ -160,7 +160,10 @@ def test_the_note_on_held_out_rows_counts_the_rows_of_a_smaller_round(deploy):
 
 def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy):
     header, *lines = Path("t.csv").read_text().splitlines()
-    gaps = [",".join("" if i % 20 == j else str(i * (j + 3) % 97) for j in range(9)) for i in range(len(lines))]
+    values = [
+        [int(line.partition(",")[0]) + i * j % 7 + 1000 * (j == 8) for j in range(9)] for i, line in enumerate(lines)
+    ]
+    gaps = [",".join("" if i % 20 == j else str(one) for j, one in enumerate(row)) for i, row in enumerate(values)]
     names = ",".join([*"abcdefgh", "zip"])
     Path("t.csv").write_text("\n".join(map(",".join, zip([names, *gaps], [header, *lines], strict=True))))
     said = deploy("compose", *TABLE, "--shards", "2", "--keep", "zip")

@@ -24,7 +24,7 @@ def computer_with_eight_gigabytes(monkeypatch):
 def large(tmp_path):
     """The arguments for a table with 1,600 training rows."""
     path = tmp_path / "large.csv"
-    path.write_text(patient_table.text(patient_table.rows(2000)), encoding="utf-8")
+    path.write_text(patient_table.text(patient_table.rows(2000, strength=1.5)), encoding="utf-8")
     return str(path), "--label=outcome"
 
 

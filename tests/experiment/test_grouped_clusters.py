@@ -76,6 +76,13 @@ def test_neither_a_trial_nor_an_earlier_run_is_consent_to_small_groups(capsys):
     assert "a group needs 20" in said(capsys, "run", "a", "--groups", "village", status=2)
 
 
+def test_a_run_says_which_spellings_are_one_group(capsys):
+    TABLE.assign(ward=np.resize(["North", "North", "north", "A", "a"], ROWS)).to_csv("t.csv", index=False)
+    notes = said(capsys, *RUN, "--groups", "ward", "--seed", "0")
+    assert "'north' is read as 'North'" in notes
+    assert "'a' and 'A' are two groups; --read ward:a=A makes them one" in notes
+
+
 def test_a_saved_run_repeats_and_other_clusters_get_the_usual_minimum(capsys):
     said(capsys, *RUN, "--groups", "village", "--seed", "3", "--out", "a")
     said(capsys, "run", "a", "--out", "b")

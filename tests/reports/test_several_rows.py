@@ -67,7 +67,7 @@ def test_the_result_of_a_deployment_has_the_warning(monkeypatch):
 def test_a_function_asks(rows):
     with pytest.raises(PrivacyError, match="'x0' repeats, up to 6 rows"):
         simulate(X=rows[:, :-1], y=rows[:, -1])
-    run = simulate(X=rows[:, :-1], y=rows[:, -1], settings={"data.keep": ["several rows"]})
+    run = simulate(X=rows[:, :-1], y=rows[:, -1], settings={"data.keep": ["several rows", "x0"]})
     assert privacy_answer.statements(run.result)[0].claim == LIMIT
 
 

@@ -43,10 +43,10 @@ def test_model_without_risks_flags_no_rare_cases():
 
 
 def table_with(shares, rows=400):
-    """Returns features and labels, which have these shares. The first feature tells the classes apart."""
+    """Returns features and labels, which have these shares. The features tell the classes apart."""
     rng = np.random.default_rng(0)
     labels = rng.permutation(np.repeat(np.arange(len(shares)), np.round(rows * np.array(shares)).astype(int)))
-    return rng.normal(size=(rows, 2)) + np.outer(labels, [3, 0]), labels
+    return rng.normal(size=(rows, 2)) + np.outer(labels, [2.1, 2.1]), labels
 
 
 @pytest.mark.medium

@@ -79,7 +79,7 @@ def test_an_unusable_source_is_refused_in_one_line(content, said, monkeypatch, t
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("encoded")
-@pytest.mark.filterwarnings("ignore:.* alone reveals which rows")
+@pytest.mark.filterwarnings("ignore:.* alone reveals ")
 def test_a_table_of_texts_becomes_a_figure_with_both_mechanisms(table, monkeypatch, tmp_path):
     """The features name the class, so at epsilon 2 a model fails only if most of 64 reports of a class are wrong."""
     assert run(monkeypatch, tmp_path, table) == 0

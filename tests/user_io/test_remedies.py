@@ -18,7 +18,7 @@ from p2p_labeldp import ConfigurationError, experiment, load, simulate
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables.columns import feature_columns
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.migrations import stored_sentences
 from p2p_labeldp.protocol.peer.checks.limits import LIMITS
@@ -145,7 +145,7 @@ def test_programs_get_plain_texts_that_every_encoder_takes(tmp_path):
         "notes": table.notes,
         "findings": [dataclasses.asdict(one) for one in table.findings],
         "features": features.notes,
-        "warnings": [one.text for one in disclosure_warnings.in_table(rows, features, label="ill")],
+        "warnings": [one.text for one in release_questions.of_table(table)],
         "prepared": experiment.prepare(config, engine="population", seed=1).notes,
         "message": caught.value.message,
         "advice": verdict.mechanisms_by_trust(),
@@ -180,8 +180,8 @@ def test_the_page_of_a_new_run_has_no_option_and_needs_no_pattern(tmp_path, monk
     untidy_table().to_csv("table.csv", index=False)
     assert main(["run", "table.csv", "--label", "ill", "--engine", "population", "--seed", "0", "--out", "run"]) == 0
     assert main(["report", "run", "--out", "page.html"]) == 0
-    assert "remove it with --leave-out" in Path("run/result.json").read_text()
+    assert "(--keep id if it is not one)" in Path("run/result.json").read_text()
     page = Path("page.html").read_text(encoding="utf-8").partition("<main>")[2]
     assert re.findall(r"(?<!\w)--[a-z]+", page) == []
-    assert "if it reveals the label, no label is protected</li>" in page
+    assert "an identifier</li>" in page
     assert "the mechanism “masked counts” fits if" in page

@@ -22,7 +22,7 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
+from p2p_labeldp.data.user_tables.findings import DISCLOSURE
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.events import Event

@@ -14,6 +14,8 @@ from p2p_labeldp.user_io.remedies import Wording, Wordings, for_python, joined, 
 from p2p_labeldp.user_io.wording import counted, printable
 
 FIELD = "data.csv"
+DISCLOSURE = "disclosure"
+"""Kind of the findings about a leak."""
 LOST_BY_PANDAS = "pandas reads a class such as 'None' or 'NA' as missing, unless it gets keep_default_na=False"
 SEVERAL_ROWS = "the guarantee is for one row, and weaker for a person with several; keep one row for each person"
 """End of the warning about several rows of one person. Saved results are searched for it, so it must not change."""
@@ -120,16 +122,18 @@ def columns_to_keep(findings: Iterable[Finding]) -> tuple[str, ...]:
 
 
 def advice_to_keep(names: Sequence[str]) -> list[str]:
-    """Returns the advice on these ``columns_to_keep`` for a poor model, if there are any."""
+    """Returns the advice on these ``columns_to_keep`` for a poor model, if there are any.
+
+    It does not offer ``--keep``, because it is saved, and so cannot say which of the columns give labels away.
+    """
     if not names:
         return []
     shown = names[:_MOST_TO_KEEP]
     more = f" and {len(names) - len(shown):,} more" if names[len(shown) :] else ""
     listed = ", ".join(map(repr, short_forms(shown, 30))) + more
-    options = quoted(word for name in shown for word in ("--keep", name))
-    keep = Wording(options, python="the key data.keep", plain=f"keeping {'them' if names[1:] else 'it'}")
     subject = f"{listed} have too many values and are" if names[1:] else f"{listed} has too many values and is"
-    return [f"{subject} left out: " + keep + " uses the common ones, which become public"]
+    where = Wording("`look` says", python="the warnings on the table say", plain="the notes on the table say")
+    return [f"{subject} left out: " + where + " how to use the common ones, and what that would reveal"]
 
 
 def unlabelled_warnings(findings: Iterable[Finding]) -> list[str]:

@@ -40,10 +40,9 @@ from p2p_labeldp.data.user_tables.columns.label_column import (
     labelled_rows,
     places_among,
 )
-from p2p_labeldp.data.user_tables.columns.number_columns import like_an_identifier
 from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
-from p2p_labeldp.data.user_tables.disclosure import repeated_people
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -53,7 +52,7 @@ from p2p_labeldp.data.user_tables.user_table import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording
 
-_ABOUT_LABELS = ("classes", "no label", "rare class", "disclosure")
+_ABOUT_LABELS = ("classes", "no label", "lost class", "rare class", "disclosure")
 """Kinds of notes that are true of a round of labels only, where features are public and labels are flipped."""
 
 
@@ -108,13 +107,9 @@ def examined(
             " the most frequent class; remove such rows, or " + option + ", which does not hide who has a label",
             field=FIELD,
         )
-    findings = [
-        replace(one, text=like_an_identifier(str(one.column))) if one.kind == "identifier" else one
-        for one in look.findings
-        if one.open or one.kind not in _ABOUT_LABELS
-    ]
-    if are_held_out:
-        findings += repeated_people.for_sample(look.findings)
+    findings = [one for one in look.findings if one.open or one.kind not in _ABOUT_LABELS]
+    if are_held_out and look.table is not None:
+        findings += release_questions.of_sample(look.table.dangers, look.table.kept)
     findings += [Finding(text=f"left out {name!r}: it numbers the rows", kind="left out") for name in numbering]
     if look.table is None or look.table.reading is None:
         raise UnsettledTable(findings)
@@ -122,7 +117,7 @@ def examined(
         _with_texts(one, choice_of_column.get(one.name, ColumnChoice()).texts) for one in look.table.reading.columns
     )
     reading = msgspec.structs.replace(look.table.reading, columns=columns)
-    return replace(look.table, reading=reading, findings=tuple(findings), notes=saved_notes(findings))
+    return replace(look.table, reading=reading, findings=tuple(findings), dangers=(), notes=saved_notes(findings))
 
 
 def _present(choice_of_column: Mapping[str, ColumnChoice], rows: Rows) -> tuple[str, ...]:

@@ -20,10 +20,17 @@ from p2p_labeldp.data.user_tables.choices import (
     column_choices,
     kept_by_name,
 )
-from p2p_labeldp.data.user_tables.columns import feature_columns, group_column, label_column, missing_codes
+from p2p_labeldp.data.user_tables.columns import feature_columns, group_column, label_column
 from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
+from p2p_labeldp.data.user_tables.disclosure import (
+    danger_wording,
+    gate,
+    public_column,
+    release_questions,
+    table_publication,
+)
+from p2p_labeldp.data.user_tables.disclosure.gate import DangerKind, Publication
 from p2p_labeldp.data.user_tables.files import table_files
 from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import (
@@ -120,7 +127,8 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
     notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden, *about_header]
     if label is None:
         features = feature_columns.examine(chosen, label="", choices=choices)
-        findings = (*notes, *features.findings)
+        dangers = gate.examine(table_publication.of(chosen, features, None))
+        findings = (*notes, *danger_wording.beside_offers(features.findings, dangers))
         return Look(rows=chosen, label=None, columns=tuple(features.summaries), findings=findings, all_rows=rows)
     label = label_column.checked_name(label, rows)
     return replace(_examine(chosen, chosen.column(label), label=label, choices=choices, notes=notes), all_rows=rows)
@@ -160,17 +168,16 @@ def _examine(
             "model needs several hundred"
         )
     features = _features(rows, taking_part, kept, label=label, choices=group_column.for_features(choices, rows, groups))
-    findings = [*notes, *about_labels.findings, *features.findings]
-    if features.columns:
-        whole = taking_part
-        if removed is not None:
-            whole = replace(
-                whole, names=[*whole.names, *removed.names], columns=[*whole.columns, *removed.taken(kept).columns]
-            )
-        findings += disclosure_warnings.in_table(whole, features, label=label, kept=kept_by_name(choices, rows))
-    if space is not None and labelled == len(kept):
-        findings += disclosure_warnings.about_gaps(taking_part, features.findings, about_labels.indices[kept])
-        findings += disclosure_warnings.about_many_values(taking_part, features.findings, about_labels.indices[kept])
+    # Until the classes are settled, the texts of the labels stand for them, so that no answer precedes its dangers.
+    labels = about_labels.indices[kept] if space is not None else cells.codes[kept]
+    left_out = [] if removed is None else [removed.taken(kept)]
+    dangers = gate.examine(table_publication.of(taking_part, features, labels, label=label, further=left_out))
+    if any(finding.open for finding in features.findings):  # an answer can add a column that tells the rows apart
+        dangers = tuple(one for one in dangers if one.kind not in (DangerKind.EQUAL_ROWS, DangerKind.COPIES))
+    of_reader = [*notes, *about_labels.findings, *danger_wording.beside_offers(features.findings, dangers)]
+    if UNLABELLED_ROWS not in choices.leave_out and not any(note.kind == "lost class" for note in notes):
+        of_reader += label_column.about_many_gaps(about_labels.missing, len(cells), name=label)
+    findings = [*of_reader, *danger_wording.about(dangers, kept_by_name(choices, rows))]
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )
@@ -192,11 +199,12 @@ def _examine(
         notes=saved_notes(findings),
         reading=reading.with_shares_of(features.columns),
         columns=result.columns,
-        findings=result.findings,
+        findings=tuple(of_reader),
+        dangers=dangers,
         kept=kept_by_name(choices, rows),
     )
     if groups is not None:
-        table = table.with_groups(*group_column.read(rows, groups, choices, kept), groups)
+        table = group_column.added_to(table, rows, groups, choices, kept)
     return replace(result, table=table, labelled=np.isin(np.arange(len(rows)), kept))
 
 
@@ -261,7 +269,8 @@ def from_arrays(
             label = unique([*rows.names, label])[0][-1]  # a feature can be called y
             labelled_table = replace(rows, names=[*rows.names, label], columns=[*rows.columns, Cells.of(cells)])
             label_column.refuse_row_as_names(labelled_table, label=label)
-            choices = Choices(classes=classes, decimal=".", keep=keep, groups=groups)
+            leave_out = (UNLABELLED_ROWS,) if leave_out_unlabelled else ()
+            choices = Choices(classes=classes, decimal=".", keep=keep, leave_out=leave_out, groups=groups)
             notes = [*second_header.about_frame(labelled_table), *lost]
             result = _examine(
                 rows,
@@ -280,15 +289,16 @@ def from_arrays(
     labelled = np.ascontiguousarray(table[has_label])
     names = tuple(f"x{i}" for i in range(table.shape[1]))
     kept = release_questions.kept_names(keep, names)
-    findings += [*lost, *missing_codes.in_array(labelled, names, kept=kept, python="data.keep")]
-    findings += disclosure_warnings.repeats_in_array(labelled, names, kept=kept)
+    findings += lost
+    dangers = gate.examine(Publication(columns=public_column.of_array(labelled, names), labels=indices[has_label]))
     return UserTable(
         features=labelled,
         labels=indices[has_label].astype(np.uint8),
         label_space=label_space,
         names=names,
-        notes=saved_notes(findings),
+        notes=saved_notes([*findings, *danger_wording.about(dangers, kept)]),
         findings=tuple(findings),
+        dangers=dangers,
         kept=kept,
     )
 

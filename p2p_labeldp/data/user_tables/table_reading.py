@@ -145,8 +145,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
             if isinstance(rules, NumberColumn):
                 column = Column(name, cells, rows, decimal=decimals[name], choice=ColumnChoice(), keep=True)
                 values, more = known_numbers(column, rules)
-                # A code such as 999 asks nothing here, because the known range has admitted it.
-                findings += [replace(one, text=plainly(one.wording), answer=(), stops_release=False) for one in more]
+                findings += [replace(one, text=plainly(one.wording), answer=()) for one in more]
             elif isinstance(rules, ListColumn):
                 values = rules.columns(cells, others=others)
                 if others and (unseen := rules.values(cells)[1][cells.codes]).any():

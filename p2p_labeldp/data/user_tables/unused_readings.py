@@ -18,7 +18,6 @@ from p2p_labeldp.data.user_tables.columns.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING
 from p2p_labeldp.data.user_tables.columns.missing_codes import MISSING_CODE
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.findings import AS_ASKED, ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import warn_caller
@@ -44,7 +43,7 @@ def warn(
     groups = table.group_column if table else None  # it has the replacements, although it is no feature
     about_read = _about_read(choices.read, rows, {name: one for name, one in summaries.items() if name != groups})
     about_numbers = dict(_about_kept_numbers(choices, rows, summaries))
-    answered = release_questions.columns_in_question(table) if table and about_numbers else set()
+    answered = {name for danger in table.dangers for name in danger.columns} if table else set()
     answered |= {str(finding.column) for finding in findings if finding.kind == MISSING_CODE}
     about_codes = [text for name, text in about_numbers.items() if name not in answered]
     warn_caller([*about_read, *_about_keep(choices, rows, summaries), *about_codes], UserWarning)

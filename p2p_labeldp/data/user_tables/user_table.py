@@ -12,6 +12,8 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables.disclosure import danger_wording
+from p2p_labeldp.data.user_tables.disclosure.gate import Danger
 from p2p_labeldp.data.user_tables.findings import (
     ColumnSummary,
     Finding,
@@ -41,7 +43,8 @@ class UserTable:
         notes: Notes and warnings that files may hold. None depends on an individual label or on the order of rows.
         reading: Rules that convert new rows in the same way; None if the table was given as an array.
         columns: How each column was read, in the order of the file.
-        findings: All notes, for the user's screen only: they can name lines and single labels.
+        findings: All notes of the reader, for the user's screen only: they can name lines and single labels.
+        dangers: What a release would reveal. Some depend on the labels too.
         groups: Index of each row's public group, shape (n,), if the user has chosen the clusters.
         kept: The columns that may be public whatever they reveal; see ``release_questions``.
         group_names: The value of each group, by its index. Only errors name them, and no result keeps them.
@@ -56,6 +59,7 @@ class UserTable:
     reading: TableReading | None = None
     columns: tuple[ColumnSummary, ...] = ()
     findings: tuple[Finding, ...] = ()
+    dangers: tuple[Danger, ...] = ()
     groups: npt.NDArray[np.int64] | None = None
     kept: frozenset[str] = frozenset()
     group_names: tuple[Any, ...] = ()
@@ -67,7 +71,7 @@ class UserTable:
     @property
     def worded_notes(self) -> tuple[str, ...]:
         """The ``notes`` with their words for each reader; see ``remedies``."""
-        return worded_notes(self.notes, self.findings)
+        return worded_notes(self.notes, [*self.findings, *danger_wording.about(self.dangers, self.kept)])
 
     def with_classes_in(self, order: Sequence[int]) -> UserTable:
         """Returns the same table with its classes in another order, which is given by their present indices."""

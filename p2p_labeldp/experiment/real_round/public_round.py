@@ -29,7 +29,7 @@ from p2p_labeldp.data.user_tables.columns import feature_columns
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.disclosure import published_cells, release_questions
 from p2p_labeldp.data.user_tables.files import table_layout
-from p2p_labeldp.data.user_tables.findings import about_limits
+from p2p_labeldp.data.user_tables.findings import DISCLOSURE, about_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import (
     cluster_remarks,
@@ -269,7 +269,7 @@ def read_features(
         )
         raise ConfigurationError(problem, field="data.label")
     rows, reading = extract_features(inspection, choices, classes=classes, label=label or "label")
-    revealing = release_questions.of_public_table(reading, rows, keep=choices.keep)
+    revealing = release_questions.of_public_table(reading, rows, keep=choices.keep, rows=inspection.rows)
     if is_new:
         release_questions.refuse([*inspection.findings, *revealing])
     for note in (*(finding.text for finding in inspection.findings), *published_cells.notes(reading.columns, rows)):
@@ -284,7 +284,11 @@ def warn_of_published_cells(reading: TableReading, features: npt.ArrayLike, say:
     rows = np.asarray(features, dtype=np.float64)
     for note in published_cells.notes(reading.columns, rows):
         say(f"note: {note}")
-    for warning in published_cells.warnings(reading.columns, rows):
+    advice = remedy("; --leave-out removes it", python="; drop this column")
+    personal = (
+        one.saved for one in release_questions.of_public_table(reading, rows, keep=()) if one.kind == DISCLOSURE
+    )
+    for warning in (*published_cells.about_rare_texts(reading.columns), *(text + advice for text in personal)):
         say(f"warning: {warning}")
 
 

@@ -9,20 +9,18 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable, UserTable
+from p2p_labeldp.data.labels import Example
+from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS, ColumnChoice, check_column, chosen_rows, kept_by_name
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
-from p2p_labeldp.data.user_tables.columns.feature_columns import Features
 from p2p_labeldp.data.user_tables.columns.label_column import labelled_rows
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE
+from p2p_labeldp.data.user_tables.disclosure import danger_wording, gate, release_questions
+from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn, of_array
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, table_error
 from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.sites.study import Study
-from p2p_labeldp.user_io.remedies import plainly
 from p2p_labeldp.user_io.wording import counted
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
@@ -151,35 +149,28 @@ def sent_columns(rows: Rows, study: Study) -> list[str]:
 def _disclosure_lines(
     rows: Rows, study: Study, examples: list[Example], choices: Choices, *, is_new: bool
 ) -> list[str]:
-    """Returns what the site's sent columns reveal, as notes and warnings. A site that ``is_new`` must have answered."""
+    """Returns what the site's sent columns reveal, as warnings. A site that ``is_new`` must have answered."""
     features = np.array([example.features for example in examples])
     labels = np.array([example.label for example in examples], dtype=np.uint8)
-    sent = Features(source=sent_columns(rows, study), columns=list(features.T))
-    kept = kept_by_name(choices, rows)
-    of_columns = disclosure_warnings.in_table(rows, sent, label=check_column(study.label, rows, FIELD), kept=kept)
-    table = UserTable(
-        features=features,
-        labels=labels,
-        label_space=LabelSpace(classes=study.classes),
-        names=tuple(sent.source),
-        notes=(),
-        findings=tuple(of_columns),
-        kept=kept,
-    )
-    findings = list(map(_for_site, release_questions.of_table(table, are_measurements=True)))
+    sent = sent_columns(rows, study)
+    others = set(rows.names) - {*sent, check_column(study.label, rows, FIELD)}
+    left_out = [PublicColumn.of_cells(name, rows.column(name)) for name in rows.names if name in others]
+    dangers = gate.examine(gate.Publication(columns=of_array(features, sent), labels=labels, left_out=left_out))
+    # The ranges of the study have admitted every number.
+    dangers = tuple(danger for danger in dangers if danger.kind is not gate.DangerKind.FAR_CODE)
+    findings = list(map(_for_site, danger_wording.about(dangers, kept_by_name(choices, rows))))
     if is_new:
         release_questions.refuse(findings)
-    notes = [finding.text for finding in findings if finding.kind != DISCLOSURE]
     warnings = [
-        *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent.source if name in rows.hidden_columns),
-        *(finding.text for finding in findings if finding.kind == DISCLOSURE),
+        *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent if name in rows.hidden_columns),
+        *(finding.text for finding in findings),
     ]
     if len(labels) >= _MANY_ROWS and np.ptp(labels) == 0:
         warnings.append(
             f"all {len(labels):,} rows have the class {study.classes[labels[0]]!r}, and the learner sees the site of"
             " each row: if others know that your site has only such people, these labels are not protected"
         )
-    return [*(f"note: {text}" for text in notes), *(f"warning: {text}" for text in warnings)]
+    return [f"warning: {text}" for text in warnings]
 
 
 def _for_site(finding: Finding) -> Finding:
@@ -187,8 +178,4 @@ def _for_site(finding: Finding) -> Finding:
     if finding.answer:
         keep = quoted(word for name in finding.answer[1::2] for word in ("--keep", name))
         return replace(finding, text=f"{finding.saved}; {_REMEDY}, or add {keep} if the learner may see it", answer=())
-    if finding.kind == "ranges":
-        return replace(finding, text=finding.text.removesuffix(disclosure_warnings.LEAVE_IT_OUT) + _REMEDY)
-    if (statement := plainly(finding.wording)) != finding.text and not finding.stops_release:
-        return replace(finding, text=f"{statement}: {_REMEDY}")
     return finding

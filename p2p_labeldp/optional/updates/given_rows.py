@@ -12,11 +12,11 @@ import numpy as np
 from p2p_labeldp.data.user_tables import Choices, TableReading, divided_rows, protected_rows, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
-from p2p_labeldp.data.user_tables.columns import label_column, missing_codes
+from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
-from p2p_labeldp.data.user_tables.disclosure import disclosure_warnings, release_questions, repeated_people
+from p2p_labeldp.data.user_tables.disclosure import danger_wording, gate, public_column, release_questions
 from p2p_labeldp.data.user_tables.files.table_layout import unique
 from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -132,9 +132,10 @@ def _findings_on(public: PublicRows, *, keep: tuple[str, ...]) -> tuple[Finding,
     """Looks for codes such as 999, and in held-out rows also for several rows of one person."""
     features, names = np.array(public.features), public.reading.features
     kept = release_questions.kept_names(keep, names)
-    findings = list(missing_codes.in_array(features, names, kept=kept, python="data.keep"))
-    if public.source == "held-out rows":
-        findings += repeated_people.for_sample(disclosure_warnings.repeats_in_array(features, names, kept=kept))
+    labels = np.array(public.labels) if public.source == "held-out rows" else None
+    dangers = gate.examine(gate.Publication(columns=public_column.of_array(features, names), labels=labels))
+    findings = danger_wording.about((one for one in dangers if one.kind is gate.DangerKind.FAR_CODE), kept)
+    findings += release_questions.of_sample(dangers, kept)
     return tuple(findings)
 
 

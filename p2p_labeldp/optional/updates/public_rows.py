@@ -93,7 +93,7 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
         public = cls.of_examined(table, "public rows")
         if is_new:
             of_cells = release_questions.of_public_table(public.reading, table.features, keep=options.keep)
-            release_questions.refuse([*table.findings, *of_cells])
+            release_questions.refuse([*table.findings, *(one for one in of_cells if one.kind == findings.DISCLOSURE)])
         return public
 
     @classmethod

@@ -162,7 +162,7 @@ def test_all_questions_come_at_once_and_the_ready_command_answers_them(tmp_path)
     cells = {
         "sleep": lambda i: i if i % 2 else "",
         "diet": lambda i: "" if i % 2 else i,
-        "bmi": lambda i: "low" if i == 3 else 20 + i % 9,
+        "bmi": lambda i: "low" if i == 3 else 20 + i % 7,
         "state": lambda i: "il" if i == 31 else "ill" if i % 3 else "well",
     }
     found = looked(tmp_path, cells)
@@ -238,7 +238,7 @@ def test_notes_quote_no_value_of_a_column_that_is_left_out(tmp_path):
 def test_suggested_answers_join_short_forms_with_their_words(tmp_path):
     columns = {
         "sex": lambda i: ("F", "M", "f", "female", "Male")[i % 5],
-        "blood": lambda i: ("A", "AB", "B")[i % 3],
+        "blood": lambda i: ("A", "AB", "B")[i // 7 % 3],
         "state": lambda i: ("yes", "no", "Y", "y", "N", "no")[i % 6],
     }
     first = looked(tmp_path, columns)
@@ -247,7 +247,7 @@ def test_suggested_answers_join_short_forms_with_their_words(tmp_path):
 
 
 def test_a_rare_class_among_numbers_is_named(tmp_path):
-    assert ("rare class", "state", 7) in noted(looked(tmp_path, {"state": lambda i: 9.0 if i == 5 else i % 2}))
+    assert ("rare class", "state") in noted(looked(tmp_path, {"state": lambda i: 9.0 if i == 5 else i % 2}))
 
 
 def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_path):

@@ -23,6 +23,6 @@ def test_questions_and_notes_on_privacy_or_on_skipped_rows_stay_whole():
     whole = [
         Finding(text="which unit?", kind="unit", open=True),
         Finding(text="only for ill people", kind="gaps", reads_labels=True),
-        *(Finding(text=kind, kind=kind) for kind in ("identifier", "disclosure", "classes", "layout")),
+        *(Finding(text=kind, kind=kind) for kind in ("disclosure", "classes", "layout")),
     ]
     assert merged([*whole, *GAPS])[1:] == whole

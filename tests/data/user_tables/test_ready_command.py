@@ -29,7 +29,10 @@ def test_an_amount_is_not_read_as_missing(tmp_path, text):
     assert choices.read == ("doors:refused=" if text == "refused" else "doors:category",)
 
 
-@pytest.mark.parametrize(("values", "warned"), [(["Yes", "No"], False), ([0, 1], False), ([55501, 55577], True)])
+@pytest.mark.parametrize(
+    ("values", "warned"),
+    [(["Yes", "No"], False), ([0, 1], False), ([55501, 55577], False), ([55501, 55577, 55590], True)],
+)
 def test_having_a_telephone_identifies_nobody(tmp_path, values, warned):
     notes, _ = preview(tmp_path, "make,PhoneService", product("pqrstu", values))
     assert any("may identify" in note for note in notes) == warned
@@ -40,8 +43,9 @@ def test_having_a_telephone_identifies_nobody(tmp_path, values, warned):
     [
         *((name, 90, False) for name in ("phone_calls", "number_vmail_messages", "years at address", "age_at_birth")),
         *((name, 1990, False) for name in ("birthyear", "Year of birth", "birth_y")),
-        *((name, 19_901_231, True) for name in ("phone", "birth_date", "DateOfBirth", "birthyear_and_day", "SSN")),
-        *((name, 31, True) for name in ("dayOfBirth", "latitude")),
+        *((name, 19_901_231, True) for name in ("phone", "birth_date", "DateOfBirth", "SSN")),
+        *((name, 31, False) for name in ("dayOfBirth", "latitude")),
+        ("latitude", 31.25, True),
     ],
 )
 def test_a_count_or_a_year_of_birth_identifies_nobody(tmp_path, name, largest, asked):

@@ -58,7 +58,7 @@ def generated_table(seed):
 
 def shown_and_published(table, directory, capsys):
     table.to_csv(directory / "t.csv", index=False)
-    assert main(["look", "t.csv", "--label", "state", "--json"]) == 0
+    assert main(["look", "t.csv", "--label", "state", "--leave-out", "rows without a label", "--json"]) == 0
     look = json.loads(capsys.readouterr().out)
     assert main(shlex.split(look["command"])[1:]) == 0
     assert "has no effect" not in capsys.readouterr().err

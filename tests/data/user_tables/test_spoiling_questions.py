@@ -68,7 +68,9 @@ def test_keeping_a_column_for_another_reason_says_nothing_about_its_code(read, g
 
 def test_a_number_that_is_often_real_stays_a_note(read):
     table = read(patients(age=[-1] * 9))
-    assert [finding.stops_release for finding in table.findings if finding.kind == "missing code"] == [False]
+    assert [
+        finding.stops_release for finding in release_questions.of_table(table) if finding.kind == "missing code"
+    ] == [False]
 
 
 @pytest.mark.parametrize("name", ["age", "x0"])
@@ -83,10 +85,9 @@ def test_python_is_asked_about_a_code_in_a_frame_and_in_an_array(name):
 
 @pytest.mark.parametrize(("more", "count"), [(0, 1), (1, 0)])
 def test_a_wide_array_is_not_searched_for_codes(more, count):
-    pixels = np.tile(np.arange(20.0)[:, None], missing_codes.MOST_COLUMNS + more)
+    pixels = np.tile(np.arange(20.0)[:, None] / 2, missing_codes.MOST_COLUMNS + more)
     pixels[0, 0] = 99
-    names = [f"x{place}" for place in range(pixels.shape[1])]
-    assert len(list(missing_codes.in_array(pixels, names, kept=(), python="keep"))) == count
+    assert kinds(user_tables.from_arrays(pixels, np.arange(20) % 2)).count("missing code") == count
 
 
 @pytest.mark.parametrize(
@@ -153,5 +154,28 @@ def test_missing_labels_in_python_can_be_a_lost_class(label, cause, as_array):
     assert simulate(X, y, settings={"data.leave_out": ["rows without a label"]}).result.peers == 128
 
 
-def test_rows_without_a_label_in_a_file_are_no_question(read):
-    assert kinds(read(patients(state=[None] * 40))) == []
+@pytest.mark.parametrize("gap", [None, "NA"])
+def test_a_tenth_of_the_labels_missing_is_a_question_in_a_file(read, gap):
+    assert kinds(read(patients(state=[gap] * 19))) == []
+    [question] = questions(read(patients(state=[gap] * 20)))
+    assert (question.kind, question.answer) == ("lost class", ())
+    assert kinds(read(patients(state=[gap] * 20), leave_out=("rows without a label",))) == []
+
+
+@pytest.mark.parametrize(
+    ("values", "code", "is_asked"),
+    [
+        ([1, 2, 3, 4], 999, True),
+        ([1, 2], 99, True),
+        ([-3.5, 0, 2.25, 4], -9999, True),
+        ([36.5, 37, 38.5, 41], 99.9, True),
+        ([2900, 3100, 3300], 999, True),
+        ([12_000, 90_000, 250_000], 999_999_999, True),
+        ([-2500, -40, 800, 4000], -999, False),
+        ([60, 75, 90], 99, False),
+        ([0], 999, False),
+    ],
+)
+def test_a_code_is_far_from_the_other_values_on_any_scale(read, values, code, is_asked):
+    frame = patients(age=[code] * 8 + (values * ROWS)[: ROWS - 8])
+    assert kinds(read(frame)) == ["missing code"] * is_asked

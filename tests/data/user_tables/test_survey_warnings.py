@@ -4,13 +4,13 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn
-from p2p_labeldp.data.user_tables.disclosure import label_like_columns
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import _equal_rows, row_hashes
+from p2p_labeldp.data.user_tables.disclosure import copied_rows, label_like_columns
+from p2p_labeldp.data.user_tables.disclosure.public_column import row_hashes
 
 
 def repeated_rows(columns):
     columns = list(columns)
-    return _equal_rows(columns, row_hashes(columns))
+    return copied_rows.count_unexplained(columns, row_hashes(columns))
 
 
 def survey(people):
@@ -31,9 +31,9 @@ def test_few_combinations_explain_equal_rows(people, questions):
 def test_people_who_were_entered_twice_are_found_in_any_order(people, width, copies):
     rows = survey(people)[:, :width]
     rows = np.vstack([rows, rows[:copies]])
-    [warning] = repeated_rows(rows.T)
-    assert int(warning.text.split()[0]) >= copies
-    assert repeated_rows(iter(rows[::-1].T)) == [warning]
+    count = repeated_rows(rows.T)
+    assert count >= copies
+    assert repeated_rows(iter(rows[::-1].T)) == count
 
 
 def test_missing_and_infinite_values_are_answers_like_others():

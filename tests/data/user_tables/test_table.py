@@ -9,6 +9,7 @@ from support.inputs.table_formats import named, noted, revealed, told, warnings
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 
 ROWS = 40
@@ -90,19 +91,20 @@ def test_identifiers_are_left_out_by_their_name_unless_they_are_kept(tmp_path, n
     assert told(found, "left out", name) == {name, "--keep"}
     kept = loaded(tmp_path, number, keep=(name,))
     assert kept.names == ("age", name)
-    assert not any(name in note for note in kept.notes)
+    assert not any(one.stops_release for one in release_questions.of_table(kept))
     few = loaded(tmp_path, {name: lambda i: i % 9})
     assert few.names == ("age", name)
 
 
-def test_numbers_that_all_differ_are_kept_with_a_note_that_says_how_to_answer_it(tmp_path):
+def test_numbers_that_all_differ_are_a_question(tmp_path):
     number = {"Barcode": lambda i: 100_000 + 7919 * i % 900_001}
     found = loaded(tmp_path, number)
     assert found.names == ("age", "Barcode")
-    assert told(found, "identifier", "Barcode") == {"Barcode", "--leave-out", "--keep"}
+    assert [one.answer for one in release_questions.of_table(found) if one.stops_release] == [
+        ("--leave-out", "Barcode")
+    ]
     assert found.notes == loaded(tmp_path, {**number, "label": lambda i: "no" if i % 3 else "yes"}).notes
-    assert ("identifier", "Barcode") not in noted(loaded(tmp_path, number, keep=("Barcode",)))
-    assert ("identifier", "Barcode") not in noted(loaded(tmp_path, {"Barcode": lambda i: 100_000 + 7919 * (i // 2)}))
+    assert warnings(loaded(tmp_path, {"Barcode": lambda i: 100_000 + 7919 * (i // 2)})) == []
 
 
 def test_repeated_identifiers_are_recognised_by_german_names(tmp_path):
@@ -262,15 +264,14 @@ def test_rows_without_a_label_take_no_part(tmp_path):
 
 def test_warnings_depend_on_names_and_features_only(tmp_path):
     more = {
-        "label_code": lambda i: i * i % 13,
         "patient_number": lambda i: i // 4,
-        "name": lambda i: ["Ann", "Bo"][i % 2],
+        "name": lambda i: f"person{i % 11}",
     }
     found = loaded(tmp_path, more)
     swapped = loaded(tmp_path, {**more, "label": lambda i: "no" if i % 3 else "yes"})
     assert found.notes == swapped.notes
     assert (found.labels != swapped.labels).all()
-    assert warnings(found) == [{"name"}, {"label_code"}, {"patient_number", "4"}]
+    assert warnings(found) == [{"name"}, {"patient_number", "4"}]
 
 
 def test_one_gap_is_written_in_the_singular(tmp_path):
@@ -287,7 +288,7 @@ def test_rows_that_are_alike_are_counted(tmp_path):
 def test_only_the_check_that_reads_labels_finds_a_column_that_reveals_them(tmp_path):
     found = loaded(tmp_path, {"code": lambda i: "x" if i % 3 else "y", "noise": lambda i: i * 13 % 17})
     [line] = revealed(found.features, found.names, found.labels)
-    assert named(line) == {"code=y", "100"}
+    assert named(line) == {"code=y"}
     assert not any("code=y" in note for note in found.notes)
     shuffled = np.random.default_rng(1).permutation(found.labels)
     assert revealed(found.features, found.names, shuffled) == []

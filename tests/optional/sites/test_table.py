@@ -39,7 +39,7 @@ def join(monkeypatch, capsys):
     ("text", "start", "names"),
     [
         ("age,diagnosis\n" + "61.4,yes\n47.2,no\n47.3,yes\n" * 2, "warning", {"3"}),
-        ("age,diagnosis\n" + "".join(f"{age},yes\n" for age in range(40, 60)), "warning", {"20", "yes"}),
+        ("age,diagnosis\n" + "".join(f"{age},yes\n" for age in range(40, 80, 2)), "warning", {"20", "yes"}),
         ("age,diagnosis\n61,yes\n47,no\n108,Total\n", "note", {"4", "Total"}),
     ],
 )

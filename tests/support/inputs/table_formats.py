@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import disclosures
+from p2p_labeldp.data.user_tables.disclosure import gate, public_column, release_questions
 from support.inputs.workbooks import hiding
 
 FORMATS = ("csv", "csv.gz", "xlsx", "ods", "parquet", "feather", "sav", "dta")
@@ -31,12 +31,14 @@ def told(found, kind, column=None):
 
 def revealed(features, names, labels):
     """Returns a sentence for each column that gives labels away."""
-    return list(disclosures(features, names, labels).sentences.values())
+    dangers = gate.examine(gate.Publication(columns=public_column.of_array(features, names), labels=labels))
+    return [danger.text for danger in dangers if danger.kind is gate.DangerKind.REVEALS_LABELS]
 
 
 def warnings(found):
-    """Returns the quoted columns and the numbers of each warning about disclosure."""
-    warned = (named(one.saved or one.text) for one in found.findings if one.kind == "disclosure")
+    """Returns the quoted columns and the numbers of each warning about disclosure that reads no label."""
+    findings = release_questions.of_table(found) if hasattr(found, "dangers") else found.findings
+    warned = (named(one.saved or one.text) for one in findings if one.kind == "disclosure" and not one.reads_labels)
     return [{name for name in names if not name.startswith("--")} for names in warned]
 
 

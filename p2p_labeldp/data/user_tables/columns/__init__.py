@@ -2,7 +2,7 @@
 
 - ``feature_columns`` and ``label_column``: make these decisions; ``decisions``: their input and result
 - ``group_column``: reads the column whose values are the clusters
-- ``identifier_columns``: finds the columns that only number the rows
+- ``identifier_columns``: finds the columns that single people out; ``name_words``: what the name of a column adds
 - ``number_columns`` reads numbers, and ``missing_codes`` finds those that mean "missing", such as 999;
   ``number_formats`` parses them, and ``decimal_signs`` tells 1.5 from 1,5
 - ``scales`` reads the named steps of a scale, and ``refusals`` knows the texts that say "no value"

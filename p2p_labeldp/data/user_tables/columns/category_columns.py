@@ -6,7 +6,7 @@ asks for it, its common values are categories, and all others share one.
 
 import re
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from dataclasses import replace
 
 from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, CategoryColumn, ManyCategoryColumn
@@ -14,7 +14,6 @@ from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES, c
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped
-from p2p_labeldp.data.user_tables.disclosure.personal_columns import may_identify_people, names_people_clearly
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS, is_printed_vector
 from p2p_labeldp.user_io.remedies import Wording, remedy
@@ -84,7 +83,7 @@ def _many_categories(column: Column, counts: Counter[str], *, different: int, hi
         return column.left_out(why, hint=hint + _other_use(counts))
     if not column.is_asked_for:
         use = f"its {counted(len(common), 'most common value')}" if common[1:] else "its most common value"
-        return left_out_until_kept(column, common, why=why, use=use, hint=hint + _other_use(counts))
+        return left_out_until_kept(column, why=why, use=use, hint=hint + _other_use(counts))
 
     categories = (*common, OTHER, "missing") if column.missing else (*common, OTHER)
     reading = ManyCategoryColumn(name=column.name, categories=categories, gaps=column.missing > 0)
@@ -97,22 +96,16 @@ def _many_categories(column: Column, counts: Counter[str], *, different: int, hi
     return Decision(summary=summary, reading=reading, features=features, findings=[column.note(text, kind="category")])
 
 
-def left_out_until_kept(
-    column: Column, common: Sequence[str], *, why: str, use: str, hint: str = "", may_suggest: bool = False
-) -> Decision:
-    """Leaves a column out, with a note that ``--keep`` would ``use`` its ``common`` values.
+def left_out_until_kept(column: Column, *, why: str, use: str, hint: str = "", may_suggest: bool = False) -> Decision:
+    """Leaves a column out, with a note that ``--keep`` would ``use`` its common values.
 
-    If these may identify people, the note says so, and the command of ``look`` does not keep the column even if it
-    ``may_suggest`` that. If they clearly do, the advice for a poor model does not name it either.
+    If it ``may_suggest`` that, the command of ``look`` keeps the column.
     """
     keep = ("--keep", column.name)
-    is_doubtful = may_identify_people(column.name, common)
     option = Wording(quoted(keep), python="naming it in data.keep")
-    caution = "; check first that they identify nobody" if is_doubtful else ""
-    hint = remedy("; " + option + f" publishes {use}{caution}") + hint
-    decision = column.left_out(why, *(keep if may_suggest and not is_doubtful else ()), hint=hint)
-    can_be_kept = not names_people_clearly(column.name, common)
-    decision.findings = [replace(note, can_be_kept=can_be_kept) for note in decision.findings]
+    hint = remedy("; " + option + f" publishes {use}") + hint
+    decision = column.left_out(why, *(keep if may_suggest else ()), hint=hint)
+    decision.findings = [replace(note, can_be_kept=True) for note in decision.findings]
     return decision
 
 

@@ -37,8 +37,7 @@ class Column:
 
     ``decimal`` is its decimal sign; empty if that differs from text to text. ``choice`` has its ``--read`` options, and
     ``keep`` says whether ``--keep`` names it. ``has_label`` is false for a learner's table. ``is_asked_for`` says that
-    the user wants it even if it has many values; by default, ``keep`` says so. ``is_named`` says that ``--keep`` has
-    its whole name, and not only a pattern.
+    the user wants it even if it has many values; by default, ``keep`` says so.
     """
 
     def __init__(
@@ -52,7 +51,6 @@ class Column:
         keep: bool,
         has_label: bool = True,
         is_asked_for: bool = False,
-        is_named: bool = False,
     ) -> None:
         self.name = name
         self.cells = cells
@@ -66,8 +64,6 @@ class Column:
         self.present: Mask = ~missing_texts(cells, choice.texts)
         self.missing = len(cells) - int(self.counts[self.present].sum())
         self.has_many_gaps = self.missing > MAX_MISSING * len(cells)
-        # A column with many gaps needs --keep before its values are examined, so there it answers nothing about them.
-        self.is_confirmed = is_named and not self.has_many_gaps
 
     def rows_of_texts(self) -> Counter[str]:
         """Counts the rows of each value, after the user's replacements."""

@@ -14,7 +14,7 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named, kept_by_name
+from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns import digit_lists, list_columns
 from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT, GROUP_THE_VALUES, category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
@@ -22,10 +22,15 @@ from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING, Column, Decision
 from p2p_labeldp.data.user_tables.columns.digit_lists import CellMeaning
-from p2p_labeldp.data.user_tables.columns.identifier_columns import named_as_index
+from p2p_labeldp.data.user_tables.columns.identifier_columns import (
+    are_personal_numbers,
+    are_whole,
+    has_personal_texts,
+    is_named_as_personal,
+    named_as_index,
+)
 from p2p_labeldp.data.user_tables.columns.kept_columns import kept_column
 from p2p_labeldp.data.user_tables.columns.number_columns import number_column
-from p2p_labeldp.data.user_tables.disclosure.personal_columns import identifies_people, may_identify_people
 from p2p_labeldp.data.user_tables.files.header_evidence import is_short
 from p2p_labeldp.data.user_tables.files.records import check_features
 from p2p_labeldp.data.user_tables.findings import (
@@ -88,7 +93,6 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     """
     left_out = columns_named(choices.leave_out, rows, "data.leave_out")
     kept = columns_named(choices.keep, rows, "data.keep")
-    named = kept_by_name(choices, rows)
     choice_of_column = column_choices(choices.read, rows, absent=part)
     candidates = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
     asked_for = kept | {name for name, choice in choice_of_column.items() if choice.kind == "category"}
@@ -119,7 +123,6 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
             keep=name in kept,
             has_label=bool(label),
             is_asked_for=name in asked_for,
-            is_named=name in named,
         )
         if name in left_out:
             result.summaries.append(column.summary("left out", why=AS_ASKED))
@@ -245,7 +248,8 @@ def _as_check_boxes(column: Column, *, digits: CellMeaning | None) -> Decision |
     if decision.reading is None:
         return decision
     is_list = decision.summary.kind == "list"  # a short ranking has categories, and an empty cell is no answer there
-    return decision if is_list and not may_identify_people(column.name, decision.summary.categories or ()) else None
+    is_personal = has_personal_texts(column.name, decision.summary.categories or (), rows=len(column.cells))
+    return decision if is_list and not is_personal else None
 
 
 def _keep_with_gaps(name: str) -> str:
@@ -261,13 +265,24 @@ def _unless_personal(column: Column, decision: Decision) -> Decision:
     """Leaves out a column that identifies people, unless the user has said how to read it. Adds doubts on numbers."""
     if decision.reading is None or column.keep or column.choice.kind is not None:
         return decision
-    is_numeric = decision.summary.kind == "number"
-    if is_numeric:
+    if decision.summary.kind == "number":
         decision.findings += digit_lists.doubts_about_numbers(column)
-    if identifies_people(column, is_numeric=is_numeric):
+    if _identifies_people(column, decision):
         keep = Wording(quoted(["--keep", column.name]), python="the type 'category' keeps it,")
         return column.left_out("it identifies people", hint=remedy(" (" + keep + " if its values may be public)"))
     return decision
+
+
+def _identifies_people(column: Column, decision: Decision) -> bool:
+    """Returns whether a small table has a name or a contact for each person. Some of them can have answered twice."""
+    distinct = int(column.present.sum())
+    rows = len(column.cells) - column.missing
+    if distinct > MAX_CATEGORIES or 2 * distinct <= rows:
+        return False
+    if decision.summary.kind == "number":
+        values = np.unique(decision.features[0])
+        return is_named_as_personal(column.name) and are_whole(values) and are_personal_numbers(column.name, values)
+    return has_personal_texts(column.name, list(column.rows_of_texts()), rows=rows)
 
 
 def _percent_above_limit(share: float) -> str:
@@ -307,12 +322,12 @@ def index_columns(rows: Rows) -> set[str]:
     pandas and R add it when they write a file. Its values need not look like identifiers: they can have gaps, repeat,
     or be the keys with which the frames of the classes were joined. So it is recognised by its name and place.
 
-    Some invented names are also usual for measurements: X and V1 for the first column in R, and level_1 behind a named
-    level in pandas. Such a column counts only if it has a different whole number in every row.
+    Some invented names are also usual for measurements: X and V1 for the first column in R, and in pandas index, or
+    level_1 behind a named level. Such a column counts only if it has a different whole number in every row.
     """
     index_names = set(named_as_index(rows.names, unnamed=rows.unnamed_columns))
     for place, (name, cells) in enumerate(zip(rows.names, rows.columns, strict=True)):
-        doubtful = name == f"level_{place}" or (place == 0 and name in ("X", "V1"))
+        doubtful = name in ("index", f"level_{place}") or (place == 0 and name in ("X", "V1"))
         if doubtful and cells.counts().max(initial=0) == 1 and all(map(str.isdecimal, cells.texts)):
             index_names.add(name)
     return index_names

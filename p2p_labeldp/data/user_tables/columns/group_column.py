@@ -24,8 +24,11 @@ from p2p_labeldp.data.user_tables.choices import (
 )
 from p2p_labeldp.data.user_tables.columns.column_readings import is_missing
 from p2p_labeldp.data.user_tables.columns.spellings import folded, merged, normalised, plain_number
+from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.user_table import UserTable
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.remedies import remedy
 from p2p_labeldp.user_io.wording import counted
 
 
@@ -55,10 +58,8 @@ def for_features(choices: Choices, rows: Rows, name: str | None) -> Choices:
     return replace(choices, leave_out=(*choices.leave_out, name))
 
 
-def read(
-    rows: Rows, name: str, choices: Choices, labelled: npt.NDArray[np.int64]
-) -> tuple[npt.NDArray[np.int64], tuple[str, ...]]:
-    """Returns the group of each ``labelled`` row, as an index into the sorted names, and these names."""
+def added_to(table: UserTable, rows: Rows, name: str, choices: Choices, labelled: npt.NDArray[np.int64]) -> UserTable:
+    """Returns the table with the group of each ``labelled`` row, and with a note if spellings differ."""
     replacements = column_choices(choices.read, rows).get(name, ColumnChoice()).texts
     cells = Cells.of(replacements.get(text, text) for text in rows.column(name).rows(labelled))
     gaps = np.flatnonzero(np.array([is_missing(text) for text in cells.texts])[cells.codes])
@@ -74,7 +75,20 @@ def read(
     if all(plain_number(text) is not None for text in names):
         names.sort(key=float)
     index_of = {text: index for index, text in enumerate(names)}
-    return np.array([index_of[name_of[text]] for text in cells.texts], dtype=np.int64)[cells.codes], tuple(names)
+    groups = np.array([index_of[name_of[text]] for text in cells.texts], dtype=np.int64)[cells.codes]
+    return replace(table, findings=(*table.findings, *_about_spellings(name, name_of))).with_groups(groups, names, name)
+
+
+def _about_spellings(name: str, name_of: Mapping[str, str]) -> list[Finding]:
+    notes = []
+    if others := sorted(text for text in name_of if text != name_of[text]):
+        example = f"{others[0]!r} is read as {name_of[others[0]]!r}"
+        notes.append(f"{name!r}: spellings of one name are one group, so {example}")
+    if ambiguous := merged(dict.fromkeys(name_of.values(), 1))[1]:
+        text, other = ambiguous[0]
+        join = remedy(f"; {quoted(['--read', f'{name}:{text}={other}'])} makes them one")
+        notes.append(f"{name!r}: {text!r} and {other!r} are two groups" + join)
+    return [Finding(text=note, column=name, kind="groups") for note in notes]
 
 
 def usual_spellings(counts: Mapping[str, int]) -> dict[str, str]:

@@ -1,85 +1,137 @@
-"""Detects columns that identify rows, such as patient numbers, by name and by values.
+"""Finds the columns that single people out, such as their numbers, names and e-mail addresses.
 
-A column is left out if it numbers the rows consecutively, or has a name such as ``PatientenNr``, ``patient_id`` or
-``case number``. A column whose values are merely all distinct gets only a note, because incomes can be distinct too.
-A few consecutive numbers can be the steps of a scale, so they are left out only if their name fits too.
+The reader of a table leaves out those that clearly do. ``disclosure/gate`` asks about any other that would be
+published. Neither the labels nor the order of the rows play a part, so the result can be saved.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import numpy as np
 import numpy.typing as npt
 
-FEW = 10  # with fewer distinct values, an identifier needs both: consecutive values, and a name like an id
-MIN_ROWS = 20  # with fewer rows, values are often all distinct by chance
-EXPECTED_REPEATS = 3
-"""Distinct values are suspicious if random ones would have this many repeats. No repeat then has probability e^-3."""
-SPREAD = 50  # distinct values are also suspicious if their range is this many times the number of rows
-_WORDS = re.compile(r"(?<=[a-z\u00df-\u00ff0-9])(?=[A-Z][a-z]|ID|NR|PLZ)|[\W_]+")
-_ROW = re.compile(r"^(unnamed.*|index|row|row_?(no|number|name)|nr|no|id|uuid|key|.*_id|id_.*)$")
-_WHO = r"(patient(en)?|pat|fall|case)"
-_NUMBER = r"(id|nr|no|num|number|nummer|key)"
-_PERSON = re.compile(rf"(^|_){_WHO}_?{_NUMBER}(_|$)|^{_NUMBER}_?{_WHO}$|(^|_)(mrn|ssn|svnr)(_|$)|(^|_)(id|key)$")
-_NUMBERED = re.compile(rf"(^|_){_NUMBER}$|(nr|nummer)$")
-_COUNTER = re.compile(rf"|nº?|column_1|{_WHO}|person|participant|respondent|response|student|subject|record")
-"""Further names of a column that counts the rows. A name such as ``#`` has no words."""
-PERSON_WORDS = (
-    r"(patient|person|subj(ect)?|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr"
-    r"|record|respondent|proband|teilnehmer|donor|individual|pseudonym)"
+from p2p_labeldp.data.user_tables.columns import name_words
+from p2p_labeldp.data.user_tables.columns.name_words import Meaning
+from p2p_labeldp.data.user_tables.columns.printed_lists import as_text
+
+type _Floats = npt.NDArray[np.float64]
+
+FEW = 10
+"""A column with fewer different values has categories."""
+MIN_ROWS = 20
+"""With fewer rows, values often all differ by chance."""
+MANY_ROWS = 200
+"""From so many rows on, the spread of a column shows whether it has amounts."""
+SMALLEST_ID = 10_000
+"""Smaller numbers are usually counts or years."""
+_OWN_VALUE = 0.95  # different values for each row, if people are singled out; a few have been entered twice
+_NEIGHBOURS = 14  # random numbers with so many neighbours have 7 repeats on average, and none once in 1,000 times
+_THIN_TAIL = 1.0  # the 80th to 98th percentile over the 50th to 80th: 0.6 for an even spread, and 1.4 for a normal one
+_LONG = 9  # digits; an amount is seldom so exact
+_SHORT = 4  # digits of the shortest codes that are drawn at random
+_LARGE = 30_000
+_SMALLEST_POSTCODE = 200  # smaller numbers are whole degrees
+_LONGEST_TEXT = 300  # of a cell, only this much is searched
+_CONTACT = re.compile(
+    r"\w@[\w-]+\.[^\W\d]{2}"  # e-mail
+    r"|^(?=.*\d\d)\d{1,3}(\.(0|[1-9]\d{0,2})){3}$"  # IPv4; the outline number 1.2.1.3 has only single digits
+    r"|^(?=.*::|(\w+:){5})[0-9a-f:]{6,}$"  # IPv6 and MAC
+    r"|^[+(0](?=(\D*\d){9,14}$)[\d ()/-]+$|^\d{3}-\d{3}-\d{4}$",  # telephone
+    re.IGNORECASE,
 )
-_NUMBER_OF_ROW = re.compile(rf"({PERSON_WORDS}|serial|running|entry|sample|study|studie|lfd|laufende).*{_NUMBER}")
-_NAME_OF_PEOPLE = re.compile(rf"{PERSON_WORDS}|name|code|sample|candidate|pupil")
+_RANDOM_ID = re.compile(r"(?=.*[a-f])[0-9a-f-]{24,}|R_[0-9a-z]{15}", re.IGNORECASE)  # UUIDs, hashes, ids of Qualtrics
+_DATE_AND_TIME = re.compile(r"(\d{4}|\d[./-]\d\d?[./-]\d\d)\D.*?\d:(?P<minutes>\d\d)(:(?P<seconds>\d\d))?")
 ROW_NAMES = "row name"
 _INDEX_ANYWHERE = re.compile(rf"_*index_level_\d+_*|__null_dask_index__|Unnamed: 0(\D.*)?|{ROW_NAMES}|row\.?names")
 """Names that only an index gets: in Parquet and Feather files, from Dask, from ``read_csv`` of pandas, and from R."""
-PLACE = re.compile(
-    r"(^|_)(plz|zip)|post(al|leitzahl|_?code)|latitude|longitude|(breiten|l(ä|ae)ngen)grad|geo_?(hash|code|location)"
-    r"|(^|_)(lat|lon|lng|latlon|latlng|gps|[ck]oord(s|inate[sn]?)?|easting|northing)\d*(_|$)|(^|_)long$"
-)
-"""Names of postcodes and coordinates."""
 
 
-def words(name: str) -> str:
-    """Returns a name in lower case, with ``_`` between its words. FeNO is one word, PatientID is two."""
-    return _WORDS.sub("_", name).strip("_").casefold()
+def is_identifier(name: str, distinct: _Floats, *, rows: int, has_label: bool = True) -> bool:
+    """Returns whether the sorted ``distinct`` numbers of so many ``rows`` are clearly no amounts.
 
-
-def is_numbered(name: str) -> bool:
-    """Returns whether a column's name suggests an id or a serial number."""
-    normalised = words(name)
-    return bool(_ROW.match(normalised) or _PERSON.search(normalised) or _NUMBERED.search(normalised))
-
-
-def names_people(name: str) -> bool:
-    """Returns whether a text is a usual name of the column that says whose row it is, such as ``id`` or ``student``."""
-    normalised = words(name)
-    return normalised != "no" and (is_numbered(name) or bool(_NAME_OF_PEOPLE.fullmatch(normalised)))
-
-
-def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int, has_label: bool = True) -> bool:
-    """Returns whether a numeric column of a table with so many ``rows`` is an identifier, by its name and values.
-
-    ``values`` are finite, and at least one. Repeated values do not matter. Beside a label, the numbers of the rows can
-    give it away, so fewer consecutive numbers are enough there than in a learner's table.
+    That is so if they are consecutive, or are named as codes. Beside a label, the numbers of the rows
+    can give it away, so fewer consecutive numbers are enough there than in a learner's table.
     """
-    values = np.unique(values)
-    distinct = len(values)
-    whole = _whole(values)
-    consecutive = whole and distinct == rows and np.ptp(values) == rows - 1
-    normalised = words(name)
-    can_be_scale = consecutive and rows < MIN_ROWS and not has_label
-    if distinct < FEW or can_be_scale:
-        return bool(consecutive and counts_rows(normalised))
-    if consecutive or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
+    if not are_whole(distinct):
+        return False
+    if len(distinct) == rows and np.ptp(distinct) == rows - 1:  # a few can be the steps of a scale
+        is_counter = name_words.names_people(name) or name_words.is_only(name, Meaning.CODE)
+        return is_counter or rows >= (FEW if has_label else MIN_ROWS) or (rows > 2 and not name_words.words(name))
+    if len(distinct) < FEW or not name_words.names_codes(name):
+        return False
+    is_count = 2 * len(distinct) <= rows and distinct[0] < rows  # as ``lymph_nodes_num`` has small, repeated values
+    return not is_count or "id" in name_words.words(name) or name_words.names_people(name)
+
+
+def may_be_identifier(distinct: _Floats, *, rows: int, is_unrelated: Callable[[], bool] = lambda: True) -> bool:
+    """Returns whether nearly each of the ``rows`` has a whole number of its own, which does not look like an amount.
+
+    Amounts such as incomes repeat by chance, thin out towards their largest values, and differ in their length. A few
+    rows do not show that, so there the numbers must be large, and ``is_unrelated`` must find no column like them.
+    """
+    if rows < MIN_ROWS or len(distinct) < _OWN_VALUE * rows or not are_whole(distinct):
+        return False
+    if np.count_nonzero(np.diff(distinct) == 1) >= _NEIGHBOURS * (1 + rows - len(distinct)):
         return True
-    # a count such as ``lymph_nodes_num`` has small, repeated values; an id such as ``study_num`` has not
-    return bool(whole and _NUMBERED.search(normalised) and (2 * distinct > rows or values[0] >= rows))
+    by_chance = rows**2 / 2 / (np.ptp(distinct) + 1)  # repeats, if the numbers were drawn evenly
+    if by_chance / 4 < rows - len(distinct) < 10 * by_chance:
+        return False
+    shortest, longest = (len(f"{value:.0f}") for value in np.quantile(distinct, [0.02, 0.98]))
+    if shortest == longest >= _LONG and (distinct % 10).any():
+        return True
+    are_large = shortest == longest >= _SHORT or np.median(distinct) >= _LARGE
+    return not look_like_amounts(distinct) and (rows >= MANY_ROWS or bool(are_large and is_unrelated()))
 
 
-def counts_rows(name: str) -> bool:
-    """Returns whether a name, as ``words`` gives it, numbers the rows. "Semester number" is a question instead."""
-    return bool(_ROW.match(name) or _PERSON.search(name) or _COUNTER.fullmatch(name) or _NUMBER_OF_ROW.fullmatch(name))
+def look_like_amounts(distinct: _Floats) -> bool:
+    """Returns whether numbers thin out towards the largest ones. Codes are spread evenly, or in blocks."""
+    middle, high, top = np.quantile(distinct, [0.5, 0.8, 0.98])
+    return bool(top - high > _THIN_TAIL * (high - middle))
+
+
+def are_whole(values: _Floats) -> bool:
+    """Returns whether no value has a fraction. NaN has none."""
+    return not (values > np.floor(values)).any()
+
+
+def is_named_as_personal(name: str) -> bool:
+    """Returns whether a column is named like a person's name, number or place. Its values must fit that too."""
+    return name_words.names_contacts(name) or name_words.has(name, Meaning.PLACE)
+
+
+def are_personal_numbers(name: str, distinct: _Floats) -> bool:
+    """Returns whether these different numbers fit a column that ``is_named_as_personal``."""
+    if len(distinct) <= 2:
+        return False
+    if not are_whole(distinct):  # with one decimal, a coordinate is some kilometres wide
+        are_degrees = np.abs(distinct).max() > 2 and not are_whole((10 * distinct).round(6))
+        return bool(are_degrees) and name_words.has(name, Meaning.PLACE)
+    smallest = _SMALLEST_POSTCODE if name_words.has(name, Meaning.PLACE) else SMALLEST_ID
+    return bool(np.median(distinct) >= smallest)
+
+
+def has_personal_texts(name: str, texts: Sequence[str], *, rows: int) -> bool:
+    """Returns whether the different ``texts`` of so many ``rows`` identify people, by their form or the column's name.
+
+    A few answers that many people share identify nobody, whatever they are called.
+    """
+    if any(map(is_contact, texts)) or 2 * sum(map(has_personal_form, texts)) > len(texts):
+        return True
+    return is_named_as_personal(name) and (len(texts) >= FEW or len(texts) > max(3, rows / 2))
+
+
+def is_contact(text: str) -> bool:
+    """Returns whether a text has an e-mail address, or is a network address or a telephone number."""
+    return bool(_CONTACT.search(as_text(text)[:_LONGEST_TEXT]))
+
+
+def has_personal_form(text: str) -> bool:
+    """Returns whether a text is a contact, a random id, or a moment that a clock has recorded."""
+    text = as_text(text)
+    if is_contact(text) or _RANDOM_ID.fullmatch(text):
+        return True
+    moment = _DATE_AND_TIME.search(text[:_LONGEST_TEXT])  # appointments to choose from have round times
+    return moment is not None and bool(int(moment["minutes"]) % 5 or int(moment["seconds"] or 0))
 
 
 def named_as_index(names: Sequence[str], *, unnamed: int = 0) -> list[str]:
@@ -94,19 +146,3 @@ def named_as_index(names: Sequence[str], *, unnamed: int = 0) -> list[str]:
         if place < unnamed or _INDEX_ANYWHERE.fullmatch(name) or (invented and len(index_names) == place):
             index_names.append(name)
     return index_names
-
-
-def may_be_identifier(values: npt.NDArray[np.float64]) -> bool:
-    """Returns whether the values, shape (m,), are distinct integers that look like ids.
-
-    They do if their range is so narrow that random values would repeat, or much wider than the number of rows. Other
-    ranges can be measurements of few people: twenty-five platelet counts from 150 to 400 can all differ.
-    """
-    if len(values) < MIN_ROWS or not _whole(values) or len(np.unique(values)) < len(values):
-        return False
-    span = float(np.ptp(values)) + 1
-    return len(values) * (len(values) - 1) / 2 >= EXPECTED_REPEATS * span or span >= SPREAD * len(values)
-
-
-def _whole(values: npt.NDArray[np.float64]) -> bool:
-    return bool((values == np.floor(values)).all())

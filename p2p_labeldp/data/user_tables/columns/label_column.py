@@ -10,9 +10,11 @@ part. The answer names the other classes and ``OTHER``, which stands for every l
 """
 
 import re
+import reprlib
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -41,6 +43,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import counted
 
+_GAPS_OF_A_CLASS = 0.1  # share of the rows
 MAX_MISSING = 0.3
 MAX_READ = 20  # classes read from a column; more are a measurement, or must be given
 FEW = 10  # with three or more classes, a class with fewer rows gets a note
@@ -160,8 +163,6 @@ def examine(
     if missing:
         subject, verb = ("1 row", "takes") if missing == 1 else (f"{missing} rows", "take")
         text = f"{subject} without a label in {name!r} {verb} no part"
-        if missing > MAX_MISSING * len(cells):
-            text += f", {missing / len(cells):.0%} of the table; if an empty cell stands for a class, fill it in"
         findings.append(Finding(text=text, column=name, kind="no label"))
     if word := next(filter(str.isalpha, gaps), None):
         text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
@@ -192,6 +193,24 @@ def labelled_rows(cells: Cells, *, classes: tuple[str, ...] | None, choice: Colu
     return np.flatnonzero(~gaps[cells.codes])
 
 
+def about_many_gaps(missing: int, rows: int, *, name: str) -> list[Finding]:
+    """Returns the question about a table in which so many labels are ``missing`` that they can be a class.
+
+    Nobody is given an answer, because a suggested one would publish a table of only the other classes.
+    """
+    if missing < _GAPS_OF_A_CLASS * rows:
+        return []
+    text = (
+        f"{missing / rows:.0%} of the rows have no label in {name!r}; if an empty cell stands for a class, fill it in,"
+    )
+    text += " because it is public who takes part"
+    accept = Wording(
+        f"add {quoted(['--leave-out', UNLABELLED_ROWS])}", python=f"name {UNLABELLED_ROWS!r} in data.leave_out"
+    )
+    question = text + remedy("; if these labels are really missing, " + accept)
+    return [Finding(text=question, saved=text, column=name, kind="lost class", stops_release=True)]
+
+
 def about_lost_class(cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None) -> list[Finding]:
     """Returns the question about a caller's labels if some are missing.
 
@@ -206,6 +225,16 @@ def about_lost_class(cells: Sequence[str], *, name: str, classes: tuple[str, ...
     text = f"{counted(sum(gaps.values()), 'row')} without a label in {name!r} can be a lost class: " + cause
     text += f"; if labels are really missing, remove these rows, or name {UNLABELLED_ROWS!r} in data.leave_out"
     return [Finding(text=text, column=name, reads_labels=True, field=FIELD, kind="lost class", stops_release=True)]
+
+
+def about_rare_values(classes: npt.NDArray[Any] | None, labels: npt.NDArray[np.integer]) -> list[Finding]:
+    """Returns the question about rare ``classes`` that were taken from a caller's labels, and are used as they are."""
+    if classes is None or not (rare := classes[np.bincount(labels) < MIN_NAMED].tolist()):
+        return []
+    which = f"the classes {reprlib.repr(rare)} have" if rare[1:] else f"the class {reprlib.repr(rare[0])} has"
+    problem = f"{which} fewer than {MIN_NAMED} rows, and the result would show that somebody has such a label"
+    text = f"{problem}; join rare classes, or give classes=[...] with all that were possible"
+    return [Finding(text=text, field="y", kind="rare class", reads_labels=True, stops_release=True)]
 
 
 def places_among(texts: Sequence[str], classes: tuple[str, ...]) -> list[int]:
@@ -262,15 +291,12 @@ class _Questions:
         """Returns the question about classes whose names would be about a few people. ``counts`` has their rows."""
         label, *more = counts
         subject = f"labels {_listed(list(counts))} have fewer than {MIN_NAMED} rows each"
-        text = subject if more else f"label {label!r} has only {self.how_often(label, counts[label])}"
+        text = subject if more else f"label {label!r} has fewer than {MIN_NAMED} rows"
         answer = _with_other(common) if common else ()
         it = "them" if more else "it"
         text += ", and the names of classes are public" + remedy(f"; {quoted(answer)} hides {it}" if answer else "")
         text += f"; you can merge {it} with another class in the table, or name all classes with " + CLASSES_OPTION
         return replace(self.note("rare class", text, *answer, field=CLASSES), stops_release=True)
-
-    def how_often(self, text: str, rows: int) -> str:
-        return f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
 
     def one_or_two(self, text: str, other: str) -> Finding:
         """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
@@ -291,11 +317,11 @@ class _Questions:
         asked = f"label {text!r} occurs {often}; did you mean {meant!r}?" + remedy(f" Then {options}")
         return self.note("typing error", asked, *(answer if sure else ()), open=True)
 
-    def rare(self, text: str, rows: int) -> Finding:
+    def rare(self, text: str) -> Finding:
         """Returns a note that a class has few rows, with the options that merge or remove it."""
         merge = quoted(self.read(text, "OTHER"))
         drop = quoted(self.read(text, ""))
-        cost = f"label {text!r} has {self.how_often(text, rows)}: every further class needs more noise for all labels"
+        cost = f"label {text!r} has fewer than {FEW} rows: every further class needs more noise for all labels"
         return self.note("rare class", cost + remedy(f"; {merge} merges it into class OTHER, {drop} leaves it out"))
 
 
@@ -350,7 +376,7 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     too_rare = {one: rows for one, rows in by_class.items() if rows < MIN_NAMED and normalised(one) not in named}
     if len(classes) - len(typos) > 2:
         few = [one for one, rows in by_class.items() if rows < FEW and one not in typos and one not in too_rare]
-        findings += [questions.rare(one, by_class[one]) for one in few]
+        findings += [questions.rare(one) for one in few]
     if any(finding.open for finding in findings):  # their answers can change the classes
         return None, findings
     if too_rare:

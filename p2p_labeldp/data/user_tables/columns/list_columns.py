@@ -24,8 +24,8 @@ from p2p_labeldp.data.user_tables.columns.category_columns import (
 from p2p_labeldp.data.user_tables.columns.column_readings import OTHER, ListColumn
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES, MAX_CHOICES, common_values, fewest_rows
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.columns.identifier_columns import words
 from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS, key_of
+from p2p_labeldp.data.user_tables.columns.name_words import words
 from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import merged
 from p2p_labeldp.data.user_tables.columns.word_lists import Ticks
@@ -116,7 +116,7 @@ def list_column(column: Column, lists: Lists) -> Decision:
         use = f"a feature for each of {len(choices)} choices"
         is_like_categories = evidence is CheckBoxEvidence.CLEAR and len(choices) <= MAX_CATEGORIES
         may_suggest = is_like_categories and not _singles_people_out(lists, is_ranking=is_ranking)
-        return left_out_until_kept(column, choices, why=why, use=use, may_suggest=may_suggest)
+        return left_out_until_kept(column, why=why, use=use, may_suggest=may_suggest)
 
     choices.sort(key=_codes_first)
     reading = ListColumn(
@@ -173,4 +173,4 @@ def _is_ranking(name: str, ticks: Ticks) -> bool:
     if any(order[0] in ranked for order in orders - several if order):
         return False
     has_one_length = len(set(map(len, several))) == 1
-    return len(combinations) == 1 or (has_one_length and bool(_NAME_OF_A_RANKING.search(words(name))))
+    return len(combinations) == 1 or (has_one_length and bool(_NAME_OF_A_RANKING.search("_".join(words(name)))))

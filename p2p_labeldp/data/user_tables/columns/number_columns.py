@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables.columns import missing_codes
 from p2p_labeldp.data.user_tables.columns.category_columns import MOST_TEXTS, category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import UNKNOWN, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier, may_be_identifier
+from p2p_labeldp.data.user_tables.columns.identifier_columns import is_identifier
 from p2p_labeldp.data.user_tables.columns.number_formats import Number, number, unit_of
 from p2p_labeldp.data.user_tables.columns.printed_lists import items_of
 from p2p_labeldp.data.user_tables.columns.refusals import says_missing
@@ -58,6 +58,9 @@ def known_numbers(column: Column, reading: NumberColumn) -> tuple[list[Floats], 
     reading, labelled = _with_steps(column, reading, value_labels(column, reading))
     values = reading.values(column.cells, column.decimal)
     findings = [*labelled, *_notes(column, reading, values, _unusual(column, reading, values))]
+    if not reading.outside(values).any():  # the known range has admitted such a code, so it is no question
+        codes = missing_codes.far_codes(values[column.cells.codes], column.cells, reading.texts)
+        findings += [column.note(code.evidence(column.name), kind=missing_codes.MISSING_CODE) for code in codes]
     if (gaps := np.isnan(values)).any():
         text = f"{column.name!r}: gaps are filled with {reading.median:.6g} in {column.places(gaps)}"
         findings.append(column.note(text, kind="gaps"))
@@ -74,12 +77,9 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Fo
     if not len(distinct):
         return column.left_out("it is empty")
     unit = min((form.unit for form in unusual.values() if form and form.unit), default="")
-    if not column.keep and not unit:
-        if is_identifier(name, distinct, rows=rows, has_label=column.has_label):
-            keep = Wording(quoted(["--keep", name]), python="an array as X keeps it,")
-            return column.left_out("an identifier", hint=remedy(" (" + keep + " if it is not one)"))
-        if len(distinct) == rows - column.missing and may_be_identifier(distinct):
-            notes.append(column.note(like_an_identifier(name, ": features are public"), kind="identifier"))
+    if not column.keep and not unit and is_identifier(name, np.unique(distinct), rows=rows, has_label=column.has_label):
+        keep = Wording(quoted(["--keep", name]), python="naming it in data.keep uses it,")
+        return column.left_out("an identifier", hint=remedy(" (" + keep + " if it is not one)"))
     if gaps:
         text = f"{name!r}: the median fills {counted(gaps, 'gap')}, and an extra feature marks such rows"
         notes.append(column.note(text, kind="gaps"))
@@ -110,7 +110,7 @@ def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
     if reading.range and outside.any():
         text = f"{name!r}: {values[outside][0]:.15g} is far outside {reading.range[0]:.6g} to {reading.range[1]:.6g}"
         return [*notes, column.note(f"{text}, the known range: {column.places(outside)}", kind="outside")]
-    return [*notes, *missing_codes.in_column(column, reading, values)]
+    return notes
 
 
 def _with_steps(column: Column, reading: NumberColumn, steps: dict[str, float]) -> tuple[NumberColumn, list[Finding]]:
@@ -121,12 +121,6 @@ def _with_steps(column: Column, reading: NumberColumn, steps: dict[str, float]) 
     listed = ", ".join(f"{text!r} as {steps[text]:.15g}" for text in shown)
     note = column.note(f"{column.name!r}: value labels are read as their numbers, {listed}", kind="value labels")
     return msgspec.structs.replace(reading, texts={**steps, **reading.texts}), [note]
-
-
-def like_an_identifier(name: str, risk: str = "") -> str:
-    """Returns the note on a column that may identify the rows. ``risk`` says why that matters."""
-    options = f"; {quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
-    return f"{name!r} has a different whole number in every row, like an identifier{risk}" + remedy(options)
 
 
 def _replacements(column: Column) -> dict[str, float | None]:

@@ -25,7 +25,7 @@ import numpy.typing as npt
 from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.clustering import Floats, Ids, standardise
 from p2p_labeldp.data.thread_limit import restoring_blas
-from p2p_labeldp.data.user_tables.disclosure.revealing_columns import has_pure_groups
+from p2p_labeldp.data.user_tables.disclosure.revealing_values import class_counts, have_one_class
 from p2p_labeldp.errors import ConfigurationError
 
 _Mask = npt.NDArray[np.bool_]
@@ -60,8 +60,9 @@ def _are_clusters(rows: Floats, groups: Ids, labels: _Labels, *, rescale: bool) 
         return True
     points = standardise(rows[sample], clustering.mean, clustering.scale)
     found = _found(points, groups[sample], nearest, labels[sample], count=clustering.count)
-    if has_pure_groups(groups, labels, among=np.ones_like(found)):
-        return not has_pure_groups(groups, labels, among=~found)
+    counts = class_counts(groups, labels)
+    if have_one_class(counts, totals := counts.sum(axis=0)):
+        return not have_one_class(counts[~found], totals)
     return bool(found.all())  # no group stands out, so they reveal the labels together
 
 

@@ -4,14 +4,29 @@ A column with "benign" and "malignant" is hardly anything else. But any question
 and no, or share a scale with the others. Such a column needs a second sign: its name or its place.
 """
 
+import re
 from collections.abc import Sequence
 
+from p2p_labeldp.data.user_tables.columns import name_words
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import YES_OR_NO, names_the_label
+from p2p_labeldp.data.user_tables.columns.name_words import Meaning
+from p2p_labeldp.data.user_tables.disclosure.gate import Danger, DangerKind
 
 _UNNAMED = "label"
-_USUAL_NAMES = ("label", "target", "class", "outcome", "answer", "y")
+_YES_OR_NO = re.compile(r"(?i)yes|no( [a-z ]+)?|true|false|ja|nein|oui|non|s[ií]|none|unknown|[ynjtf]|[012](\.0)?")
 _COLUMNS_OF_A_SCALE = 3  # two could be the label and its copy
+
+
+def dangers(columns: Sequence[ColumnReading], classes: Sequence[str], label: str) -> list[Danger]:
+    """Returns a danger for each column that may be the label."""
+    return [
+        Danger(
+            DangerKind.HOLDS_CLASSES,
+            (name,),
+            f"column {name!r} holds the classes; if it is the label, a learner must not have it",
+        )
+        for name in find(columns, classes, label)
+    ]
 
 
 def find(columns: Sequence[ColumnReading], classes: Sequence[str], label: str) -> list[str]:
@@ -22,7 +37,7 @@ def find(columns: Sequence[ColumnReading], classes: Sequence[str], label: str) -
         for column in columns
         if isinstance(column, CategoryColumn) and wanted <= {name.casefold() for name in column.categories}
     ]
-    has_yes_and_no = sum(bool(YES_OR_NO.fullmatch(name)) for name in wanted) >= 2
+    has_yes_and_no = sum(bool(_YES_OR_NO.fullmatch(name)) for name in wanted) >= 2
     if not has_yes_and_no and len(names) < _COLUMNS_OF_A_SCALE:
         return names
     # A label usually stands last. If the user has named it, a table with that column has been refused already.
@@ -31,4 +46,5 @@ def find(columns: Sequence[ColumnReading], classes: Sequence[str], label: str) -
 
 
 def _is_named_like(name: str, label: str) -> bool:
-    return name.casefold() in _USUAL_NAMES or names_the_label(name, label) or names_the_label(label, name)
+    own, of_label = set(name_words.words(name)), set(name_words.words(label))
+    return name_words.is_only(name, Meaning.LABEL) or own <= of_label or of_label <= own

@@ -9,9 +9,9 @@ The pairs with the next code are the control. Rows with the same weight also hav
 of weight. But so do rows with the next weight, whereas the next patient is somebody else. The same control rules out a
 region that follows from the first digits of a postcode. A trait that merely renames the codes does not count either.
 
-The values cannot tell a person from a place or a day that has several facts of its own, such as a postcode with its
-income and density. So names and dates rule such columns out, but no name is needed to find one. Only where each
-code has dozens of rows, as the sites of a study have too, must a trait be named like a fact about a person, as age is.
+The values cannot tell a person from a place that has several facts of its own, so the user is asked. Dates, postcodes
+and coordinates are passed over. Where each code has dozens of rows, as the sites of a study have too, a trait must be
+named like a fact about a person, as age is.
 
 The result can be saved. It depends only on the codes and the public features: not on labels, not on the other columns
 that are left out, and not on the order of the rows, which can follow the labels. Pairs are therefore drawn with a fixed
@@ -19,8 +19,7 @@ seed, from rows in the order of a hash of their features.
 """
 
 import math
-import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import combinations
 from typing import NamedTuple
@@ -28,17 +27,19 @@ from typing import NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.columns import name_words
 from p2p_labeldp.data.user_tables.columns.category_columns import is_date
-from p2p_labeldp.data.user_tables.columns.column_readings import Floats, missing_texts
-from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, PERSON_WORDS, PLACE, words
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats
+from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, is_contact, look_like_amounts
+from p2p_labeldp.data.user_tables.columns.name_words import Meaning
+from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn
 
 type _Indices = npt.NDArray[np.int64]
 type _Mask = npt.NDArray[np.bool_]
 
 _MOST_ROWS = 25  # of one code; a code with more rows is a category, or stands for "unknown"
 _MOST_ROWS_OF_SERIES = 500  # the same if a trait has the name of a fact about a person
-_OF_A_PERSON = re.compile(r"(^|_)(age|alter|edad|sex|sexo|gender|geschlecht|height|birth|born)(_|$)")
+_ROWS_OF_A_PERSON = 5  # on average; with more, a counter or half of the columns must show that the rows belong together
 _PAIRS = 256  # of each of the first two kinds
 _RANDOM_PAIRS = 2048
 _END_COLUMNS = 32  # of a wide table, so many features at each end are examined; facts about people stand there
@@ -51,102 +52,70 @@ _TELLS_APART = 0.4  # the traits together must be alike in at most this share of
 _INDEPENDENT = 0.85  # a second trait must reduce the share of the first by this factor
 _MOST_TRAITS = 6  # that are tried in pairs
 _CHANCE = 1e-4  # about how often a table gets a warning by chance
-_NOT_PEOPLE = re.compile(
-    r"(^|_)(site|cent(er|re)|ward|hospital|clinic|doctor|physician|provider|school|region|area|district|county|city"
-    r"|town|village|country|municipality|tract|branch|store|shop|product|item|type|category|date|day|week|month|year"
-    r"|state|station|plot|species|firm|class)"
-    r"(s|id|code|name)?(_|$)"
-)
-_PATIENT_NUMBER = re.compile(r"(^|_)(hospital|clinic)_?(no|nr|num|number)$")  # this numbers patients
 
 
-@dataclass(frozen=True, slots=True)
-class PublicColumn:
-    """The features that one column of a table gives, each of shape (n,).
-
-    A category has indicators. A number has its value, and can have an indicator of its gaps.
-    """
-
-    features: Sequence[Floats]
-    is_category: bool = False
-
-    def values(self, rows: _Indices | slice = slice(None)) -> Floats:
-        """Returns one number for each of these rows, which is NaN for a missing number."""
-        if self.is_category:
-            places: Floats = np.sum([place * feature[rows] for place, feature in enumerate(self.features, 1)], axis=0)
-            return places
-        if len(self.features) == 1:
-            return self.features[0][rows]
-        return np.where(self.features[1][rows] == 1, np.nan, self.features[0][rows])
-
-
-class PersonCodeColumn(NamedTuple):
+class PersonCodes(NamedTuple):
     """A column of people's codes, the largest number of rows with one code, and the traits that show it."""
 
-    name: str
+    column: PublicColumn
     most_rows: int
-    traits: tuple[str, ...]
+    traits: tuple[str, ...] = ()
 
 
-@np.errstate(invalid="ignore", over="ignore")  # an array can have infinite numbers
+@np.errstate(invalid="ignore", over="ignore")  # the differences of huge numbers can overflow
 def find(
-    public: Mapping[str, PublicColumn], left_out: Mapping[str, Cells], row_hashes: npt.NDArray[np.uint64]
-) -> PersonCodeColumn | None:
-    """Returns the column whose values seem to be people with several rows, if there is one.
+    public: Sequence[PublicColumn], left_out: Sequence[PublicColumn], row_hashes: npt.NDArray[np.uint64]
+) -> list[PersonCodes]:
+    """Returns the columns whose values seem to be people with several rows, the likeliest first.
 
-    ``public`` has the columns that are features, and ``left_out`` the others except the label. ``row_hashes`` has a
-    hash of each row's features.
+    ``left_out`` has the columns that are not ``public``, and ``row_hashes`` a hash of each row's public values.
     """
-    names = list(public)
-    examined = {name: public[name] for name in dict.fromkeys([*names[:_END_COLUMNS], *names[-_END_COLUMNS:]])}
-    others = {name: column for name, column in examined.items() if not PLACE.search(words(name))}
-    facts = {name for name in others if _OF_A_PERSON.search(words(name))}
-    tests = (len(examined) + len(left_out)) * len(others)
+    named = [column for column in (*left_out, *public) if _stands_for_people(column) and _has_codes(column)]
+    repeating = [one for one in named if min(FEW, len(row_hashes) / 4) <= len(one.distinct) < one.filled_rows]
+    found = [PersonCodes(one, int(np.bincount(one.places)[: len(one.distinct)].max())) for one in repeating]
+
+    examined = list(dict.fromkeys([*public[:_END_COLUMNS], *public[-_END_COLUMNS:]]))
+    others = [one for one in examined if not name_words.has(one.name, Meaning.PLACE)]
+    facts = {one.name for one in others if name_words.has(one.name, Meaning.TRAIT)}
     comparison = None
-    found = []
-    for name, codes in _columns_of_codes(examined, left_out) if others else ():
-        groups = _Groups.of(codes, _MOST_ROWS_OF_SERIES if facts else _MOST_ROWS)
+    by_traits = []
+    for column in filter(_has_codes, (*left_out, *others) if others else ()):
+        groups = None if column in repeating else _Groups.of(column, _MOST_ROWS_OF_SERIES if facts else _MOST_ROWS)
         if groups is None:
             continue
-        comparison = comparison or _Comparison(others, row_hashes, tests)
-        traits = comparison.traits(name, groups, is_text=name in left_out)
-        if traits is not None and (groups.are_small or facts.intersection(traits)):
-            # A person's income repeats too, so the column that is no feature, or has the most values, is named.
-            found.append(
-                ((name in left_out, len(groups.codes)), PersonCodeColumn(name, int(groups.sizes.max()), traits))
-            )
-    return max(found, key=lambda one: one[0])[1] if found else None
-
-
-def _columns_of_codes(
-    public: Mapping[str, PublicColumn], left_out: Mapping[str, Cells]
-) -> Iterator[tuple[str, Floats]]:
-    """Yields the columns of texts or whole numbers, as numbers in the order of the codes. A missing code is NaN."""
-    for name, cells in left_out.items():
-        if FEW <= len(cells.texts) < len(cells) and _can_name_people(name):
-            is_missing = missing_texts(cells)
-            order = sorted(np.flatnonzero(~is_missing).tolist(), key=cells.texts.__getitem__)
-            order.sort(key=list(map(len, cells.texts)).__getitem__)  # P9 comes before P10
-            if order and not is_date(cells.texts[order[len(order) // 2]]):
-                ranks = np.full(len(cells.texts), np.nan)
-                ranks[order] = np.arange(len(order))
-                yield name, ranks[cells.codes]
-    for name, column in public.items():
-        if not _can_name_people(name) or (column.is_category and len(column.features) < FEW):
+        comparison = comparison or _Comparison(others, row_hashes, (len(examined) + len(left_out)) * len(others))
+        is_code = column in left_out and (bool(column.texts) or name_words.names_codes(column.name))
+        if (traits := comparison.traits(column, groups, is_code=is_code)) is None:
             continue
-        if _are_whole(column.values(slice(_PAIRS))) and _are_whole(codes := column.values()):  # most fail at once
-            yield name, codes
+        # People who live in one place share its facts too, and so do the rows with one amount, such as a local tax.
+        is_amount = not column.texts and column not in left_out and look_like_amounts(column.distinct)
+        is_alike = traits.have_counter or 2 * len(traits.all) >= len(others) - (column in others)
+        is_clear = groups.are_small and not is_amount and (is_alike or groups.sizes.mean() <= _ROWS_OF_A_PERSON)
+        if is_clear or facts.intersection(traits.all if groups.are_small else traits.clearest):
+            by_traits.append(PersonCodes(column, int(groups.sizes.max()), traits.clearest))
+    # A person's income repeats too, so the column that is no feature, or has the most values, comes first.
+    by_traits.sort(key=lambda one: (one.column in left_out, len(one.column.distinct)), reverse=True)
+    for one in by_traits:
+        if not any(_follows_from(one.column, earlier.column) for earlier in found):
+            found.append(one)
+    return found
 
 
-def _can_name_people(name: str) -> bool:
-    spelled = words(name)
-    if re.search(PERSON_WORDS, spelled) or _PATIENT_NUMBER.search(spelled):
-        return True
-    return not (_NOT_PEOPLE.search(spelled) or PLACE.search(spelled))
+def _stands_for_people(column: PublicColumn) -> bool:
+    has_contacts = any(is_contact(text) and text.count("@") <= 1 for text in column.texts[-1:])
+    return has_contacts or name_words.names_people(column.name)
 
 
-def _are_whole(values: Floats) -> bool:
-    return not (values > np.floor(values)).any()
+def _has_codes(column: PublicColumn) -> bool:
+    if column.choices or not column.is_whole or name_words.has(column.name, Meaning.PLACE):
+        return False
+    return not (column.texts and is_date(column.texts[len(column.texts) // 2]))
+
+
+def _follows_from(column: PublicColumn, codes: PublicColumn) -> bool:
+    """Returns whether the rows of one of the ``codes`` mostly have one value of the column."""
+    pairs = np.unique(codes.places * (len(column.distinct) + 1) + column.places)
+    return len(pairs) - len(codes.distinct) <= (1 - _STEADY) * (len(codes.values) - len(codes.distinct))
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,21 +132,21 @@ class _Groups:
     are_small: bool
 
     @classmethod
-    def of(cls, of_rows: Floats, most_rows: int) -> _Groups | None:
+    def of(cls, column: PublicColumn, most_rows: int) -> _Groups | None:
         """Returns None unless there are many codes, of which some repeat, with a few or up to ``most_rows`` rows."""
-        ordered = np.sort(of_rows)
-        ordered = ordered[: np.searchsorted(ordered, np.nan)]
-        starts = np.flatnonzero(np.append(True, ordered[1:] != ordered[:-1]))
-        sizes = np.diff(starts, append=len(ordered))
+        codes, rows = column.distinct, column.filled_rows
+        if not max(FEW, rows / 2 / most_rows) <= len(codes) < rows:
+            return None
+        sizes = np.unique(column.values, return_counts=True)[1][: len(codes)]
 
         def are_usual(chosen: _Indices) -> bool:
-            return bool(len(chosen) >= FEW and chosen.max() >= 2 and 2 * chosen.sum() >= len(ordered))
+            return bool(len(chosen) >= FEW and chosen.max() >= 2 and 2 * chosen.sum() >= rows)
 
         small = sizes[sizes <= _MOST_ROWS]
         if are_usual(small) and len(small) >= 2 * small.mean():
-            return cls(of_rows, ordered[starts], sizes, _MOST_ROWS, are_small=True)
+            return cls(column.values, codes, sizes, _MOST_ROWS, are_small=True)
         if most_rows > _MOST_ROWS and are_usual(sizes[sizes <= most_rows]):
-            return cls(of_rows, ordered[starts], sizes, most_rows, are_small=False)
+            return cls(column.values, codes, sizes, most_rows, are_small=False)
         return None
 
     def pairs(self, row_hashes: npt.NDArray[np.uint64]) -> tuple[_Indices, _Indices, _Indices]:
@@ -260,12 +229,20 @@ def _evidence(same: Floats | float, otherwise: Floats | float, codes: Floats | f
     return codes * divergence
 
 
+class _Traits(NamedTuple):
+    """The names of ``all`` traits of a code, the one or two ``clearest``, and whether a column counts its rows."""
+
+    all: tuple[str, ...]
+    clearest: tuple[str, ...]
+    have_counter: bool
+
+
 class _Comparison:
     """Compares pairs of rows in the ``columns`` that can be traits. ``tests`` counts the pairs of columns."""
 
-    def __init__(self, columns: Mapping[str, PublicColumn], row_hashes: npt.NDArray[np.uint64], tests: int) -> None:
-        self._names = list(columns)
-        self._columns = list(columns.values())
+    def __init__(self, columns: Sequence[PublicColumn], row_hashes: npt.NDArray[np.uint64], tests: int) -> None:
+        self._names = [column.name for column in columns]
+        self._columns = columns
         self._row_hashes = row_hashes
         self._needed_evidence = math.log(tests / _CHANCE)
 
@@ -279,22 +256,26 @@ class _Comparison:
         )
 
     def _values(self, rows: _Indices) -> Floats:
-        return np.array([column.values(rows) for column in self._columns])
+        return np.array([column.values[rows] for column in self._columns])
 
-    def traits(self, name: str, groups: _Groups, *, is_text: bool) -> tuple[str, ...] | None:
-        """Returns up to two traits of the column ``name`` if its codes seem to be people, and otherwise None."""
+    def traits(self, column: PublicColumn, groups: _Groups, *, is_code: bool) -> _Traits | None:
+        """Returns the traits of a column if its codes seem to be people, and otherwise None.
+
+        If it clearly ``is_code`` and no measurement, a counter is enough.
+        """
         rows, same, neighbouring = np.split(self._values(np.concatenate(groups.pairs(self._row_hashes))), 3, axis=1)
         differences = _Differences(np.abs(rows - same), np.abs(rows - neighbouring), self._random)
-        traits = [index for index in self._steady_columns(differences, groups) if self._names[index] != name]
+        traits = [index for index in self._steady_columns(differences, groups) if self._names[index] != column.name]
         traits = [index for index in traits if not self._renames(index, differences, groups)]
-        if (traits or is_text) and self._has_counter(differences, groups):
-            return tuple(self._names[index] for index in traits[:2])
+        names = tuple(self._names[index] for index in traits)
+        if (traits or is_code) and self._has_counter(differences, groups):
+            return _Traits(names, names[:2], have_counter=True)
 
         # One category is not enough, because a postcode has a region too.
         single = [[index] for index in traits if self._is_measurement(index, groups)]
         for chosen in (*map(list, combinations(traits[:_MOST_TRAITS], 2)), *single):
             if self._show_people(differences.of_columns(chosen), self._tolerances[chosen], groups):
-                return tuple(self._names[index] for index in sorted(chosen))
+                return _Traits(names, tuple(self._names[index] for index in sorted(chosen)), have_counter=False)
         return None
 
     def _steady_columns(self, differences: _Differences, groups: _Groups) -> list[int]:
@@ -328,20 +309,20 @@ class _Comparison:
 
     def _renames(self, index: int, differences: _Differences, groups: _Groups) -> bool:
         """Returns whether a column has a code of its own for each of the codes, as the number of a category has."""
-        is_code = not (differences.same[index] > 0).any() and _are_whole(self._columns[index].values())
+        is_code = not (differences.same[index] > 0).any() and self._columns[index].is_whole
         return is_code and self._values_per_code(index, groups) >= _RENAMING
 
     def _is_measurement(self, index: int, groups: _Groups) -> bool:
         """Returns whether a column has numbers that are seldom equal, and yet clearly fewer than the codes."""
         random = self._random[index]
-        if self._columns[index].is_category or np.sum(random == 0) > _MEASUREMENT * np.sum(random >= 0):
+        if self._columns[index].texts or np.sum(random == 0) > _MEASUREMENT * np.sum(random >= 0):
             return False
         return self._values_per_code(index, groups) < _RENAMING
 
     def _values_per_code(self, index: int, groups: _Groups) -> float:
-        return len(np.unique(self._columns[index].values())) / len(groups.codes)
+        return len(self._columns[index].distinct) / len(groups.codes)
 
 
 def _tolerance(column: PublicColumn, random_differences: Floats) -> float:
     known = random_differences[random_differences >= 0]
-    return 0.0 if column.is_category or len(known) == 0 else _NEAR * float(np.median(known))
+    return 0.0 if column.texts or len(known) == 0 else _NEAR * float(np.median(known))

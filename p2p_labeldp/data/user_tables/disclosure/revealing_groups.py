@@ -1,27 +1,16 @@
 """Finds out whether the groups that a user has chosen as clusters give labels away. They are public, like features."""
 
-from __future__ import annotations
-
-from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.choices import GROUPS
-from p2p_labeldp.data.user_tables.disclosure.disclosure_warnings import DISCLOSURE, UNPROTECTED, row_hashes
-from p2p_labeldp.data.user_tables.disclosure.revealing_columns import revealed_by_groups
-from p2p_labeldp.data.user_tables.findings import Finding
-
-if TYPE_CHECKING:
-    from p2p_labeldp.data.user_tables.user_table import UserTable
+from p2p_labeldp.data.user_tables.disclosure import revealing_values
+from p2p_labeldp.data.user_tables.findings import DISCLOSURE, Finding
 
 _ROWS_A_VALUE = 5  # on average; a column with a value for each row would determine any groups
-
-
-def of_table(table: UserTable) -> list[Finding]:
-    """Returns the question about the groups of a table, if it has any and one is due."""
-    return [] if table.groups is None else about_groups(table.groups, table.features, table.labels, _kept(table))
 
 
 def about_groups(
@@ -34,22 +23,15 @@ def about_groups(
     """
     from p2p_labeldp.data.user_tables.disclosure import explained_groups  # only now, because it loads the clustering
 
-    revealed, is_almost_all = revealed_by_groups(groups, labels)
+    counts = revealing_values.class_counts(groups, labels)
+    revealed = revealing_values.by_groups(counts)
     if not revealed or any(_determines(column, groups) for column in kept):
         return []
-    if not is_almost_all and explained_groups.are_explained(groups, features, labels):
+    if not revealing_values.is_almost_all(counts) and explained_groups.are_explained(groups, features, labels):
         return []
-    problem = f"the groups alone reveal {revealed}: {UNPROTECTED.replace('features', 'groups')}"
+    problem = f"the groups alone reveal {revealed}: groups are public, so these labels are not protected"
     text = f"{problem}; form the groups only from what may be public, or leave them out"
     return [Finding(text=text, field=GROUPS, kind=DISCLOSURE, reads_labels=True, stops_release=True)]
-
-
-def _kept(table: UserTable) -> Iterator[npt.NDArray[np.uint64]]:
-    """Yields each column that may be public whatever it reveals, as one number for each of its values."""
-    columns = {one.name: one.features for one in table.reading.columns} if table.reading else {}
-    for name in table.kept:
-        features = [table.names.index(one) for one in columns.get(name, [name]) if one in table.names]
-        yield row_hashes([np.zeros(len(table)), *table.features[:, features].T])
 
 
 def _determines(column: npt.NDArray[Any], groups: npt.NDArray[np.int64]) -> bool:

@@ -21,7 +21,7 @@ from enum import Enum, auto
 from itertools import pairwise
 
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_NUMBERS, is_missing
-from p2p_labeldp.data.user_tables.columns.identifier_columns import names_people
+from p2p_labeldp.data.user_tables.columns.name_words import heads_people
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 
@@ -167,7 +167,7 @@ def _has_signs_of_header(line: Sequence[str], columns: _Columns, vote_at: _Votes
     numbers = {place: form.value for place in sorted(columns) if (form := number(line[place], ""))}
     if not numbers:
         return False
-    if any(names_people(line[place]) and len(column) > _FEW_CLASSES for place, column in columns.items()):
+    if any(heads_people(line[place]) and len(column) > _FEW_CLASSES for place, column in columns.items()):
         return True
     unlike = {
         value

@@ -10,12 +10,8 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
-from p2p_labeldp.data.user_tables.columns.identifier_columns import (
-    ROW_NAMES,
-    is_identifier,
-    is_numbered,
-    may_be_identifier,
-)
+from p2p_labeldp.data.user_tables.columns.identifier_columns import ROW_NAMES, is_identifier, may_be_identifier
+from p2p_labeldp.data.user_tables.columns.name_words import names_codes
 from p2p_labeldp.data.user_tables.columns.number_formats import number
 from p2p_labeldp.data.user_tables.files.header_evidence import HeaderEvidence, evidence_of
 from p2p_labeldp.data.user_tables.files.other_lines import real_rows
@@ -253,7 +249,7 @@ def _further_field(found: Records, names: list[str]) -> str:
         usual = 2 * int(last.counts()[[text != "" for text in last.texts]].sum()) > len(last)
         if usual and (distinct or first.texts == [""]):
             return "the header has one field fewer than the rows, as R writes it: the first column is read as row names"
-    elif not distinct or is_numbered(names[0]) or not _like_row_names(first):
+    elif not distinct or names_codes(names[0]) or not _like_row_names(first):
         return "the rows end with a separator and the header does not: the empty last field is not a column"
     raise table_error(
         "the header has one name too few; add it at the start if the first field names the row, otherwise at the end"
@@ -263,8 +259,10 @@ def _further_field(found: Records, names: list[str]) -> str:
 def _like_row_names(distinct: Cells) -> bool:
     """Returns whether distinct texts are names or running numbers, and not measurements."""
     numbers = [number(text, "") for text in distinct.texts]
-    values = np.array([one.value for one in numbers if one is not None])
-    return not len(values) or is_identifier("", values, rows=len(numbers)) or may_be_identifier(values)
+    values = np.unique([one.value for one in numbers if one is not None])
+    return (
+        not len(values) or is_identifier("", values, rows=len(numbers)) or may_be_identifier(values, rows=len(numbers))
+    )
 
 
 def _below(parts: Iterable[Part], line: int) -> Iterator[Part]:

@@ -125,13 +125,16 @@ def test_look_names_the_option_but_its_command_publishes_nothing_more(name, is_a
     assert columns_to_keep(first.findings) == ((name,) if is_advised else ())
 
 
-def test_a_kept_code_of_people_still_gets_the_warning_of_several_rows():
+@pytest.mark.parametrize(
+    ("keep", "is_warned"), [(("co*",), True), (("code", "several rows"), True), (("code",), False)]
+)
+def test_only_its_whole_name_says_that_a_kept_code_is_no_person(keep, is_warned):
     random = Random(0)
     people = [(f"K{number}", random.randint(18, 90), random.randint(150, 200)) for number in range(200)] * 5
     columns = dict(zip(("code", "age", "height"), map(list, zip(*people, strict=True)), strict=True))
     columns |= {"pulse": [random.randint(50, 99) for _ in people], "ill": random.choices("ny", k=len(people))}
-    table = user_tables.load(saved(Path("t.csv"), columns), label="ill", choices=Choices(keep=("code",)))
-    assert any(note.startswith("'code' repeats") for note in table.notes)
+    table = user_tables.load(saved(Path("t.csv"), columns), label="ill", choices=Choices(keep=keep))
+    assert any(note.startswith("'code' repeats") for note in table.notes) == is_warned
 
 
 @pytest.mark.slow
@@ -154,7 +157,8 @@ def test_the_advice_for_a_poor_model_names_the_column(capsys, command):
     rounds = ["--set=updates.rounds=1", "--set=data.test_share=0.2"] if command == "federate" else []
     assert main([command, "t.csv", "--label", "ill", "--engine", "population", *rounds]) == 0
     output = capsys.readouterr()
-    assert "--keep town uses the common ones" in output.out.partition("What would help")[2]
+    advice = output.out.partition("What would help")[2]
+    assert ("'town' has too many values" in advice, "--keep" in advice) == (True, False)
     assert "no epsilon" not in output.out + output.err
 
 

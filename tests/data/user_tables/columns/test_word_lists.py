@@ -182,7 +182,8 @@ def test_many_combinations_that_most_people_leave_empty_need_keep_and_raise_no_q
     ],
 )
 def test_a_mostly_empty_column_with_no_clear_boxes_gets_a_question_that_names_keep(cells):
-    [question] = looked_at(cells + [""] * 100).questions
+    question, *dangers = looked_at(cells + [""] * 100).questions
+    assert ["may identify" in one.text for one in dangers] == [True] * ("@" in cells[0])
     assert question.answer == ("--leave-out", "x")
     assert "--keep x uses it" in question.text
 

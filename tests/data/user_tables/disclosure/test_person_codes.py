@@ -1,6 +1,6 @@
 """Several rows of one person are found by the values, and places, categories and measurements are not taken for people.
 
-All tables have fixed seeds. With 100 other seeds, each kind of ``PEOPLE`` was found at least 96 times, and no kind of
+All tables have fixed seeds. With 40 other seeds, each kind of ``PEOPLE`` was found at least 37 times, and no kind of
 ``OTHERS`` got a warning.
 """
 
@@ -118,7 +118,9 @@ OTHERS = {
     "a code and its region": lambda r: codes_with(r, larger=r.integers(0, 8, 200)),
     "nested places": nested,
     "a postcode with facts": lambda r: codes_with(r, "zip", rent=r.integers(5, 50, 200), km=r.integers(0, 40, 200)),
-    "a state with facts": lambda r: codes_with(r, "state", tax=r.integers(5, 50, 200), km=r.integers(0, 40, 200)),
+    "neighbours who share two facts": lambda r: (
+        codes_with(r, values=70, tax=r.integers(5, 50, 70), km=r.integers(0, 40, 70)) | noise(r, 900, 3)
+    ),
     "a place with coordinates": lambda r: codes_with(r, lat=r.random(200).round(3), lon=r.random(200).round(3)),
     "a few large sites": lambda r: codes_with(r, values=25, beds=r.integers(50, 70, 25), km=r.integers(0, 40, 25)),
     "days with weather": weather,
@@ -159,11 +161,11 @@ def test_neither_the_label_nor_a_column_that_is_left_out_is_a_trait():
     assert warnings(columns, labels=columns.pop("blood")) == []
 
 
-@pytest.mark.parametrize(("name", "is_found"), [("Hospital number", True), ("clinic_no", True), ("hospital", False)])
-def test_a_hospital_number_is_that_of_a_patient(name, is_found):
+@pytest.mark.parametrize("name", ["Hospital number", "clinic_no", "store", "c1"])
+def test_people_are_found_under_any_name(name):
     columns = visits(np.random.default_rng(0), [3] * 100, "age", "height")
-    columns[name] = columns.pop("code")
-    assert any(warning.startswith(repr(name)) for warning in warnings(columns)) == is_found
+    columns = dict(zip((name, "c2", "c3", "c4"), columns.values(), strict=True))
+    assert any(warning.startswith(repr(name)) for warning in warnings(columns))
 
 
 def test_codes_that_the_user_leaves_out_still_count():

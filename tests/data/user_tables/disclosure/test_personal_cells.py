@@ -67,7 +67,7 @@ def test_a_column_that_identifies_people_is_left_out_unless_it_is_kept(name, for
     assert repr(name) in public_table.read(frame, LabelSpace(classes=CLASSES)).warnings[0]
     names, said = learner_reads(keep=[name])
     assert name in names
-    assert "can see" in said
+    assert f"{name!r} may identify a person" in said
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_a_doubtful_column_gets_a_question(name, cells):
     frame = saved_frame(name, cells)
     names, said = learner_reads()
     assert name in names
-    assert f"warning: {name!r} may be personal" in said
+    assert f"warning: {name!r} may identify a person" in said
     [question] = public_table.read(frame, LabelSpace(classes=CLASSES)).questions
     assert question.answer == ("--leave-out", name)
 
@@ -141,4 +141,4 @@ def test_rows_that_are_declared_public_get_a_warning(capsys):
     saved_frame("tutor", ["a@example.org", "b@example.org"] * 60, ill=["no", "no", "yes"] * 40)
     updates = ["--set=updates.rounds=2", "--set=data.test_share=0.2"]
     assert main(["deploy", "compose", "t.csv", "--label=ill", *updates, "--out=out"]) == 0
-    assert "warning: 'tutor' may be personal" in capsys.readouterr().err
+    assert "warning: 'tutor' may identify a person" in capsys.readouterr().err

@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+from support.inputs.table_formats import revealed
 from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, load, open_round, run, simulate
@@ -111,7 +112,9 @@ def test_every_function_stops(leak):
 @pytest.mark.slow
 @pytest.mark.parametrize("leak", LEAKS)
 @pytest.mark.filterwarnings(
-    "error::p2p_labeldp.errors.PrivacyWarning", "ignore:the model does not use", "error:.*(no effect|is kept as)"
+    "error::p2p_labeldp.errors.PrivacyWarning",
+    "ignore:the model does not use|.*keep it only",
+    "error:.*(no effect|is kept as)",
 )
 def test_keeping_is_the_answer_in_python(leak):
     save(LEAKS[leak])
@@ -134,7 +137,7 @@ def test_the_columns_of_an_array_are_kept_by_their_places():
 def test_what_releases_nothing_only_names_the_column(told, command):
     save(LEAKS["code"])
     status, screen = told(*command)
-    assert (status, "alone reveals the label" in screen) == (0, True)
+    assert (status, "alone reveals almost every label" in screen) == (0, True)
 
 
 @pytest.mark.slow
@@ -192,7 +195,7 @@ def test_the_advice_to_keep_a_column_with_gaps_says_if_they_reveal_labels(told, 
     with pytest.raises(ConfigurationError) as caught:
         simulate(frame, label="ill")
     for said in (told("look", *TABLE)[1], told(*RUN)[1], str(caught.value)):
-        assert ("the gaps of 'cause' give labels away" in said) == (has_value is IS_ILL)
+        assert ("'cause' alone reveals" in said) == (has_value is IS_ILL)
     assert "--leave-out cause --epsilon" in told("look", *TABLE)[1]
 
 
@@ -228,8 +231,7 @@ def test_a_deployment_passes_the_kept_columns_to_its_learner(told):
 
 def test_alternating_classes_do_not_hide_a_column_in_a_large_table():
     labels = np.arange(100_000) % 2
-    [question] = release_questions.of_arrays(labels[:, None].astype(float), ["copy"], labels, repeats=False)
-    assert question.stops_release
+    assert revealed(labels[:, None].astype(float), ["copy"], labels)
 
 
 PUBLIC = {"ill": TIDY, "phone": LEAKS["phone"].drop(columns="ill")}
@@ -277,18 +279,15 @@ def test_several_questions_are_called_questions_and_belong_to_the_table(told):
     assert "p2p-labeldp: TABLE: 3 questions above are open" in screen
 
 
-@pytest.mark.parametrize(
-    ("values", "subject"),
-    [(np.where(IS_ILL, "E11", "Z00"), "'x'"), (TIDY["crp"].mask(IS_ILL & (TIDY.index % 2 == 0)), "a gap in 'x'")],
-)
-def test_a_question_names_the_column_and_not_its_feature(told, values, subject):
+@pytest.mark.parametrize("values", [np.where(IS_ILL, "E11", "Z00"), TIDY["crp"].mask(IS_ILL & (TIDY.index % 2 == 0))])
+def test_a_question_names_the_column_and_not_its_feature(told, values):
     save(TIDY.assign(x=values))
-    assert f": {subject} alone reveals" in told(*RUN)[1]
+    assert ": 'x' alone reveals" in told(*RUN)[1]
 
 
 @pytest.mark.parametrize(
     ("name", "low"),
-    [("DOB", 19_400_101), ("Geburtsdatum", 19_400_101), ("mobile", 10**10), ("gps_lat", 50), ("zip", 3000)],
+    [("DOB", 19_400_101), ("Geburtsdatum", 19_400_101), ("mobile", 10**10), ("gps_lat", 50.125), ("zip", 3000)],
 )
 def test_a_run_and_a_learner_ask_about_the_same_personal_numbers(told, name, low):
     frame = TIDY.assign(**{name: low + np.arange(ROWS) % 7 * 3})
@@ -301,17 +300,16 @@ def test_a_run_and_a_learner_ask_about_the_same_personal_numbers(told, name, low
 
 @pytest.mark.parametrize("is_revealing", [True, False])
 def test_the_advice_to_keep_a_column_of_many_values_says_if_it_reveals_labels(told, is_revealing):
-    frame = pd.concat([TIDY] * 4, ignore_index=True).assign(crp=np.random.default_rng(1).gamma(2, 3, 4 * ROWS))
+    frame = pd.concat([TIDY[["ill"]]] * 4, ignore_index=True).assign(crp=np.random.default_rng(1).gamma(2, 3, 4 * ROWS))
     letters = np.where((frame["ill"] == "yes") if is_revealing else frame.index % 2, "C", "Z")
     save(frame.assign(icd=[f"{letter}{10 + row // 2 % 13}" for row, letter in enumerate(letters)]))
     for said in (told("look", *TABLE)[1], told(*RUN, "--out=out")[1]):
-        assert ("'icd' is left out; keep it only if labels may be public" in said) == is_revealing
+        assert ("'icd' alone reveals almost every label; keep it only" in said) == is_revealing
     assert not any(b"keep it only" in file.read_bytes() for file in Path("out").iterdir())
 
 
-@pytest.mark.parametrize("codes", [TIDY.index // 4, [f"P{row // 12}" for row in TIDY.index]], ids=["numbers", "texts"])
-def test_a_code_that_would_be_a_feature_is_asked_about_once_several_rows_are_accepted(told, codes):
-    save(TIDY.assign(subject=codes))
+def test_a_code_that_would_be_a_feature_is_asked_about_once_several_rows_are_accepted(told):
+    save(TIDY.assign(subject=[f"P{row // 12}" for row in TIDY.index]))
     status, screen = told(*RUN, "--keep=several rows")
     assert (status, "'subject' may identify a person" in screen) == (2, True)
     assert told(*RUN, "--keep=several rows", "--leave-out=subject")[0] == 0

@@ -28,7 +28,7 @@ def said_and_published(*read):
     choices = Choices(keep=("clinic", "way"), read=("age:ask the nurse=", *read))
     table = user_tables.load("t.csv", label="ill", choices=choices)
     columns = table.reading.columns
-    warnings = " ".join(published_cells.warnings(columns, table.features))
+    warnings = " ".join(published_cells.about_rare_texts(columns))
     notes = " ".join(published_cells.notes(columns, table.features))
     return warnings, notes, column_description.encode(columns).decode()
 

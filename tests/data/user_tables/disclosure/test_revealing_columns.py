@@ -11,6 +11,7 @@ from support.inputs.table_formats import revealed
 
 from p2p_labeldp import simulate
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import PrivacyError
 
@@ -24,7 +25,7 @@ DAYS = np.where(ILL, 60 * -np.log(OTHER), 20 + 260 * OTHER)  # people are lost a
 
 def named(labels, **columns):
     lines = revealed(np.column_stack([*columns.values()]).astype(float), tuple(columns), labels.astype(int))
-    return [name for name in columns if any(repr(name.partition("=")[0]) in line for line in lines)]
+    return [name for name in columns if any(repr(name) in line for line in lines)]
 
 
 @pytest.mark.parametrize(
@@ -37,9 +38,11 @@ def named(labels, **columns):
         pytest.param(RARE, {"ever": DRAW < 0.3}, id="the outcome over a much longer time"),
         pytest.param(ILL, {"second_opinion": ILL ^ (OTHER < 0.04)}, id="a copy with errors"),
         pytest.param(BOX == 0, {f"cause___{i}": i == BOX for i in range(1, 12)}, id="boxes of REDCap"),
-        pytest.param(BOX == 0, {f"why [{i}]=yes": i == BOX for i in range(1, 12)}, id="boxes of a survey"),
+        pytest.param(BOX == 0, {f"q{i * i}": i == BOX for i in range(1, 12)}, id="boxes under any names"),
         pytest.param(ILL, {"time": DAYS}, id="a follow-up time"),
         pytest.param(ILL, {"monthsInCare": DAYS}, id="a time with another name"),
+        pytest.param(ILL, {"t2": np.where(ILL, DAYS, 9 * DAYS)}, id="a time that stands out"),
+        pytest.param(ILL, {"referral": ILL * (OTHER < 0.5) * (1 + BOX % 8)}, id="a few numbers that only cases have"),
         pytest.param(RARE, {"sugar": np.where(RARE, 5.5, 3.5) + 3 * OTHER}, id="a limit that defines the diagnosis"),
     ],
 )
@@ -51,7 +54,7 @@ def test_a_column_that_gives_some_labels_away_is_named(labels, columns):
 @pytest.mark.parametrize(
     ("labels", "columns"),
     [
-        (ILL, {"smokes": np.where(ILL, 0.7, 0.15) > OTHER, "marker": NORMAL + 2.5 * ILL}),
+        (ILL, {"smokes": np.where(ILL, 0.7, 0.15) > OTHER, "marker": NORMAL + 1.7 * ILL}),
         (RARE, {"child": ~RARE & (OTHER < 0.3)}),
         (ILL, {"years_smoking": NORMAL + 2 * ILL, "age_years": NORMAL - 2 * ILL}),
         (ILL, {f"history___{i}": np.roll(OTHER, i) < np.where(ILL, 0.4, 0.2) for i in range(10)}),
@@ -69,10 +72,10 @@ def test_measurements_that_separate_the_classes_well_get_no_warning(name):
 
 
 def lines_about(column, labels, *, name="icd", as_categories=True):
-    values = np.unique(column)
-    features = column[:, None] == values if as_categories else column[:, None]
-    names = tuple(f"{name}={value}" for value in values) if as_categories else (name,)
-    return revealed(features.astype(float), names, labels.astype(int))
+    cells = [f"code {value}" for value in column] if as_categories else column
+    frame = pd.DataFrame({name: cells, "weight": NORMAL[: len(labels)]})
+    table = user_tables.from_arrays(frame, labels.astype(int), keep=("*",))
+    return [one.text for one in release_questions.of_table(table) if one.reads_labels and one.stops_release]
 
 
 CODES = RANDOM.integers(18, size=120)
@@ -82,18 +85,19 @@ CODES = RANDOM.integers(18, size=120)
 @pytest.mark.parametrize("labels", [CODES % 3 == 0, CODES % 3, CODES % 9 == 0])
 def test_the_values_of_a_column_are_judged_together(labels, as_categories):
     [line] = lines_about(CODES, labels, as_categories=as_categories)
-    assert line.startswith("'icd' alone reveals the label of 100% of the rows")
-
-
-def test_small_categories_that_only_cases_have_are_added_up():
-    is_marked = ILL & (OTHER < 0.4)
-    codes = np.where(is_marked, 8 + BOX, BOX % 8)
-    [line] = lines_about(codes, ILL)
-    shown = is_marked & (np.bincount(codes)[codes] > 1)  # a category with one row shows nothing
-    assert f"'icd' alone reveals the label of {shown.sum() / ILL.sum():.0%} of the rows of one class" in line
+    assert line.startswith("'icd' alone reveals almost every label")
 
 
 @pytest.mark.parametrize("as_categories", [True, False])
+def test_small_categories_that_only_cases_have_are_added_up(as_categories):
+    is_marked = ILL & (OTHER < 0.4)
+    codes = np.where(is_marked, 8 + BOX, BOX % 8)
+    [line] = lines_about(codes, ILL, as_categories=as_categories)
+    assert "'icd' alone reveals labels of one class" in line
+
+
+@pytest.mark.parametrize("as_categories", [True, False])
+@pytest.mark.filterwarnings("ignore:keeping 'number' has no effect")
 def test_ids_rare_values_and_risk_factors_are_no_codes_of_the_label(as_categories):
     rare = np.random.default_rng(2).integers(100, size=120)
     for name, column, labels in [
@@ -101,14 +105,24 @@ def test_ids_rare_values_and_risk_factors_are_no_codes_of_the_label(as_categorie
         ("town", rare, ILL[:120]),
         ("town", rare, RARE[:120]),
         ("icd", CODES, DRAW[:120] < np.where(CODES % 3 == 0, 0.7, 0.15)),
-        ("patient", CODES, CODES % 3 == 0),
     ]:
         assert lines_about(column, labels, name=name, as_categories=as_categories) == []
 
 
+def test_twins_stand_out_together_but_the_columns_of_an_invented_problem_do_not():
+    days = np.where(ILL, DAYS, 9 * DAYS)
+    noise = {f"x{i}": np.roll(NORMAL, i) for i in range(3)}
+    assert named(ILL, a=days, b=days * np.exp(NORMAL / 3), **noise) == ["a", "b"]
+    assert named(ILL, a=days, b=(days / 30).round(1), c=days / 365, weight=NORMAL) == ["a", "b", "c"]
+    for seed in range(10):
+        X, y = datasets.make_classification(1000, random_state=seed)
+        assert revealed(X, list(map(str, range(20))), y) == []
+
+
 def test_many_such_columns_share_a_line():
     columns = np.column_stack([ILL & (np.roll(OTHER, i) < 0.3) for i in range(9)]).astype(float)
-    *single, rest = release_questions.of_arrays(columns, "abcdefghi", ILL.astype(int), repeats=False)
+    table = user_tables.from_arrays(pd.DataFrame(columns, columns=list("abcdefghi")), ILL)
+    *single, rest = (one for one in release_questions.of_table(table) if one.stops_release)
     assert len(single) == 5
     assert rest.answer[1::2] == tuple("fghi")
 

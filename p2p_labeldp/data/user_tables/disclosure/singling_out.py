@@ -1,0 +1,82 @@
+"""Decides whether a public column singles people out. It shares ``identifier_columns`` with the reader."""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from p2p_labeldp.data.user_tables.columns import identifier_columns
+from p2p_labeldp.data.user_tables.columns.column_readings import OTHER
+from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
+from p2p_labeldp.data.user_tables.columns.identifier_columns import (
+    MANY_ROWS,
+    SMALLEST_ID,
+    is_identifier,
+    may_be_identifier,
+)
+from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn
+
+PERSONAL = "may identify a person"
+_MOST_TEXTS = 1000  # of a column, whose form is examined
+_RELATED = 0.5  # a correlation of ranks
+_WORDS_OF_A_NAME = 3
+_WORDS_OF_A_COMMENT = 7  # the longest steps of usual scales have fewer
+
+
+def how(column: PublicColumn, among: Sequence[PublicColumn], *, has_label: bool) -> str:
+    """Returns the end of a sentence about a column that singles people out, and an empty text for any other."""
+    if _is_personal(column):
+        return PERSONAL
+    if column.choices or not column.is_whole or not len(column.distinct):
+        return ""
+    rows = column.filled_rows
+    if column.texts:
+        tried = _some(column.texts)
+        are_codes = not any(" " in text for text in tried) or _are_full_names(tried)  # sentences all differ too
+        is_own = len(column.distinct) > max(MAX_CATEGORIES, rows / 2) and are_codes
+        return "has a text of its own in most rows, like an identifier" if is_own else ""
+    distinct = column.distinct
+    # The few rows of a learner's table are often invented, and count upwards for that reason.
+    if 2 * len(distinct) <= rows or not (has_label or rows >= MANY_ROWS or distinct[0] >= SMALLEST_ID):
+        return ""
+    is_own = may_be_identifier(distinct, rows=rows, is_unrelated=lambda: _is_unrelated(column, among))
+    is_own = is_own or is_identifier(column.name, distinct, rows=rows)
+    return "has a whole number of its own in most rows, like an identifier" if is_own else ""
+
+
+def would_be_personal(column: PublicColumn) -> bool:
+    """Returns whether a column that is left out would publish names or contacts if it were kept."""
+    return _is_personal(column) or _are_full_names(_some(column.texts))
+
+
+def _is_unrelated(column: PublicColumn, among: Sequence[PublicColumn]) -> bool:
+    """Returns whether no other column rises or falls with this one, as one usually does with an amount."""
+    others = (other.places for other in among if other is not column and len(other.distinct) > 1)
+    return all(abs(np.corrcoef(column.places, places)[0, 1]) < _RELATED for places in others)
+
+
+def _is_personal(column: PublicColumn) -> bool:
+    if not column.texts:
+        is_named = identifier_columns.is_named_as_personal(column.name)
+        return is_named and identifier_columns.are_personal_numbers(column.name, column.distinct)
+    texts = _some(column.texts)
+    if identifier_columns.has_personal_texts(column.name, texts, rows=column.filled_rows):
+        return True
+    if column.choices or len(texts) > MAX_CATEGORIES:
+        return False
+    # A category that only one row has is somebody's own words or name.
+    sizes = np.bincount(np.nan_to_num(column.values, nan=len(texts)).astype(np.int64), minlength=len(texts))
+    answers = [(text.split(), size) for text, size in zip(texts, sizes, strict=False) if text != OTHER]
+    single = [" ".join(words) for words, size in answers if size == 1]
+    sizes_of_comments = {size for words, size in answers if len(words) >= _WORDS_OF_A_COMMENT}
+    return sizes_of_comments == {1} or (len(single) > 2 and _are_full_names(single))
+
+
+def _some(texts: Sequence[str]) -> Sequence[str]:
+    return texts[:: 1 + len(texts) // _MOST_TEXTS]
+
+
+def _are_full_names(texts: Sequence[str]) -> bool:
+    """Many places have this form too, so it counts only for rare texts, and for those that must be kept."""
+    firsts = (text.partition(";")[0] for text in texts)  # a cell can list several
+    names = sum(text.istitle() and 1 < len(text.split()) <= _WORDS_OF_A_NAME for text in firsts)
+    return 3 * names > 2 * len(texts)
