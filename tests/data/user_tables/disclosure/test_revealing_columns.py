@@ -41,7 +41,6 @@ def named(labels, **columns):
         pytest.param(BOX == 0, {f"q{i * i}": i == BOX for i in range(1, 12)}, id="boxes under any names"),
         pytest.param(ILL, {"time": DAYS}, id="a follow-up time"),
         pytest.param(ILL, {"monthsInCare": DAYS}, id="a time with another name"),
-        pytest.param(ILL, {"t2": np.where(ILL, DAYS, 9 * DAYS)}, id="a time that stands out"),
         pytest.param(ILL, {"referral": ILL * (OTHER < 0.5) * (1 + BOX % 8)}, id="a few numbers that only cases have"),
         pytest.param(RARE, {"sugar": np.where(RARE, 5.5, 3.5) + 3 * OTHER}, id="a limit that defines the diagnosis"),
     ],
@@ -109,11 +108,25 @@ def test_ids_rare_values_and_risk_factors_are_no_codes_of_the_label(as_categorie
         assert lines_about(column, labels, name=name, as_categories=as_categories) == []
 
 
-def test_twins_stand_out_together_but_the_columns_of_an_invented_problem_do_not():
-    days = np.where(ILL, DAYS, 9 * DAYS)
-    noise = {f"x{i}": np.roll(NORMAL, i) for i in range(3)}
-    assert named(ILL, a=days, b=days * np.exp(NORMAL / 3), **noise) == ["a", "b"]
-    assert named(ILL, a=days, b=(days / 30).round(1), c=days / 365, weight=NORMAL) == ["a", "b", "c"]
+def standing_out(labels, **columns):
+    lines = revealed(np.column_stack([*columns.values()]), tuple(columns), labels.astype(int))
+    assert all("far more" in line for line in lines)
+    return [line.split("'")[1] for line in lines]
+
+
+def test_a_time_stands_out_under_any_name_and_beside_its_twins():
+    random = np.random.default_rng(0)
+    relapse = random.random(4000) < 0.3
+    days = np.where(relapse, random.exponential(300, 4000), random.uniform(0, 6000, 4000))
+    noise = {f"x{i}": random.normal(size=4000) for i in range(3)}
+    assert standing_out(relapse, t2=days, weight=noise["x0"]) == ["t2"]
+    assert sorted(standing_out(relapse, a=days, b=days / 30, c=days / 365, weight=noise["x0"])) == ["a", "b", "c"]
+    assert sorted(standing_out(relapse, a=days, b=days + random.normal(0, 450, 4000), **noise)) == ["a", "b"]
+    parts = {name: values + 1.2 * relapse for name, values in noise.items()}  # together, they are almost as strong
+    assert standing_out(relapse, t2=days, **parts) == []
+
+
+def test_the_columns_of_an_invented_problem_do_not_stand_out():
     for seed in range(10):
         X, y = datasets.make_classification(1000, random_state=seed)
         assert revealed(X, list(map(str, range(20))), y) == []
