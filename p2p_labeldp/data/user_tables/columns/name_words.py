@@ -45,6 +45,7 @@ _WORDS = {
 }
 _MEANINGS = {word.replace("_", ""): meaning for meaning, listed in _WORDS.items() for word in listed.split()}
 _LONGEST_PHRASE = 3
+_LONGEST_WORD = max(map(len, _MEANINGS))
 _BETWEEN_WORDS = re.compile(r"(?<=[a-z\u00df-\u00ff0-9])(?=[A-Z][a-z]|ID|NR|PLZ)|[\W_]+")
 
 
@@ -58,7 +59,7 @@ def _spelled(name: str) -> tuple[str, ...]:
     """Returns the words without their digits, as in zip5. Two words of the list are divided, as in ``userid``."""
     spelled: list[str] = []
     for word in filter(None, (word.strip("0123456789") for word in words(name))):
-        cuts = (cut for cut in range(len(word)) if _is_persons_code(word[:cut], word[cut:]))
+        cuts = (cut for cut in range(min(len(word), _LONGEST_WORD)) if _is_persons_code(word[:cut], word[cut:]))
         spelled += [word[:cut], word[cut:]] if (cut := next(cuts, 0)) else [word]
     return (*spelled[:-1], "longitude") if spelled[-1:] == ["long"] else tuple(spelled)  # but not ``long_jump``
 

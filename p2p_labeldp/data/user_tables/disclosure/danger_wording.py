@@ -8,12 +8,7 @@ from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING
 from p2p_labeldp.data.user_tables.columns.missing_codes import MISSING_CODE, FarCode
 from p2p_labeldp.data.user_tables.disclosure.gate import Danger, DangerKind
 from p2p_labeldp.data.user_tables.disclosure.singling_out import PERSONAL
-from p2p_labeldp.data.user_tables.findings import (
-    DISCLOSURE,
-    SEVERAL_ROWS,
-    Finding,
-    quoted,
-)
+from p2p_labeldp.data.user_tables.findings import DISCLOSURE, SEVERAL_ROWS, Finding, quoted
 from p2p_labeldp.user_io.remedies import remedy
 
 _MOST_QUESTIONS = 5  # about revealing columns; the further ones share a question
@@ -121,7 +116,9 @@ class _Answers:
         elif danger.kind is DangerKind.EQUAL_ROWS:
             advice = "if they are about the same person, keep one of them, because each row releases a label"
             yield Finding(text=f"{danger.text}: {advice}", kind=DISCLOSURE)
-        elif not any(name in self.kept for name in danger.columns):
+        elif any(name in self.kept for name in danger.columns):
+            yield Finding(text=f"{danger.text}; it is kept, which says that its values are no people", kind=DISCLOSURE)
+        else:
             advice = f", or accept that with {quoted(['--keep', REPEATED_PEOPLE])}"
             in_python = f", or accept that with {self._in_python([REPEATED_PEOPLE])}"
             if self.python == "keep":

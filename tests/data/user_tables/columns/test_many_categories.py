@@ -134,7 +134,8 @@ def test_only_its_whole_name_says_that_a_kept_code_is_no_person(keep, is_warned)
     columns = dict(zip(("code", "age", "height"), map(list, zip(*people, strict=True)), strict=True))
     columns |= {"pulse": [random.randint(50, 99) for _ in people], "ill": random.choices("ny", k=len(people))}
     table = user_tables.load(saved(Path("t.csv"), columns), label="ill", choices=Choices(keep=keep))
-    assert any(note.startswith("'code' repeats") for note in table.notes) == is_warned
+    [note] = (note for note in table.notes if note.startswith("'code' repeats"))
+    assert note.endswith("keep one row for each person" if is_warned else "its values are no people")
 
 
 @pytest.mark.slow
