@@ -73,7 +73,7 @@ class Predictors:
     def _are_twins(self, one: int, other: int) -> bool:
         """Returns whether two columns rank the rows alike, as a time in days and in months does."""
         first, second = self._columns[one].places, self._columns[other].places
-        return bool(np.ptp(second)) and abs(np.corrcoef(first, second)[0, 1]) >= _TWINS
+        return bool(np.ptp(second) and abs(np.corrcoef(first, second)[0, 1]) >= _TWINS)
 
     def _at_least(self, auc: float, label: int) -> float:
         """Returns an AUC less about two standard errors."""
