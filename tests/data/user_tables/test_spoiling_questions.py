@@ -83,6 +83,12 @@ def test_python_is_asked_about_a_code_in_a_frame_and_in_an_array(name):
     assert kinds(user_tables.from_arrays(X, y, keep=(name,))) == []
 
 
+def test_a_wide_table_is_searched_for_codes(read):
+    answers = np.random.default_rng(1).integers(1, 6, (ROWS, missing_codes.MOST_COLUMNS))
+    frame = pd.concat([patients(age=[999] * 9), pd.DataFrame(answers).add_prefix("q")], axis=1)
+    assert kinds(read(frame)) == ["missing code"]
+
+
 @pytest.mark.parametrize(("more", "count"), [(0, 1), (1, 0)])
 def test_a_wide_array_is_not_searched_for_codes(more, count):
     pixels = np.tile(np.arange(20.0)[:, None] / 2, missing_codes.MOST_COLUMNS + more)

@@ -107,7 +107,8 @@ def examine(publication: Publication) -> tuple[Danger, ...]:
             columns, publication.offered, labels.astype(np.int64), people
         ).items():
             dangers.append(Danger(DangerKind.REVEALS_LABELS, names, text, is_public=names[0] not in offered))
-    for column in columns if len(columns) <= missing_codes.MOST_COLUMNS else ():
+    is_narrow = len(columns) <= missing_codes.MOST_COLUMNS
+    for column in (one for one in columns if is_narrow or one.cells is not None):  # a wide table can be a survey
         far = () if column.texts else missing_codes.far_codes(column.values, column.cells, column.explained)
         dangers += [Danger(DangerKind.FAR_CODE, (column.name,), code.evidence(column.name), code) for code in far]
     return tuple(dangers)
