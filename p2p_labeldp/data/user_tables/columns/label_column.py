@@ -196,7 +196,7 @@ def labelled_rows(cells: Cells, *, classes: tuple[str, ...] | None, choice: Colu
 def about_many_gaps(missing: int, rows: int, *, name: str) -> list[Finding]:
     """Returns the question about a table in which so many labels are ``missing`` that they can be a class.
 
-    Nobody is given an answer, because a suggested one would publish a table of only the other classes.
+    It suggests no answer, because the command of ``look`` would then publish only the rows of the other classes.
     """
     if missing < _GAPS_OF_A_CLASS * rows:
         return []

@@ -1,8 +1,9 @@
 """The one list of words that mean something in the name of a column.
 
-Values decide what a column reveals. A name only adds a question that the values leave open: fifteen family names look
-like fifteen towns, and a postcode like a price. So a word that is missing here costs little, and a fault is mended in a
-rule about values, not in this list. Only whole words count, because "tournament" is no name.
+Values decide what a column reveals. A name settles what they leave open: fifteen family names look like fifteen towns,
+and a postcode like a price. It then adds a question or leaves a column out, except that the name of a place spares a
+column the search for people who repeat. Mend a fault in a rule about values, and not in this list. Only whole words
+count, so that "tournament" is not taken for a name.
 """
 
 import re
