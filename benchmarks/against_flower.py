@@ -1,27 +1,36 @@
-"""The demo beside one round of federated averaging in Flower's simulation, with as many clients as the demo has peers.
+"""Our rounds beside one round of federated averaging in Flower, with as many clients as we have peers.
 
-    python -m venv /tmp/flower && /tmp/flower/bin/pip install 'flwr[simulation]'
-    python benchmarks/against_flower.py /tmp/flower/bin/python [--runs 3]
+    python3.14 -m venv /tmp/flower && /tmp/flower/bin/pip install 'flwr[simulation]'
+    python benchmarks/against_flower.py /tmp/flower/bin/python [simulation] [supernodes] [--runs 5]
 
-Flower gets 455 virtual clients, each with one row of the demo's table, on which it makes one gradient step of logistic
-regression. Ray runs them in one worker process for each core. The two programs do different work: Flower's clients
-neither sign their messages nor talk to each other. So this compares what a user waits for, from the command to its end.
+Each of Flower's clients has one row of the demo's table, on which it makes one gradient step of logistic regression.
+There are two comparisons, and without a name both run:
 
-Flower, the demo and the packed demo of ``rounds.py`` take turns, and each goes first in turn. Flower's CPU time
-includes all of Ray's processes, except for the last 0.2 s of each. Ray uses only the loopback, and neither it nor
-Flower reports its use. The script needs Linux.
+- ``simulation`` has 455 virtual clients, which Ray runs in one worker process for each core. Beside it run the demo and
+  the packed demo of ``rounds.py``. Flower 1.47 installs Ray only up to Python 3.14.
+- ``supernodes`` starts a SuperLink and, as soon as that listens, ten SuperNodes and ``flwr run``. They have their
+  default settings, without TLS. Beside them runs a round of ten peers, each in its own process.
+
+The two programs do different work: Flower's clients do not talk to each other, and protect no label. So this compares
+what a user waits for, from the first command to the end of the round. Stopping Flower's servers is not counted.
+
+The programs take turns, and each goes first in turn. Flower's CPU time includes all its processes, except for the last
+0.2 s of each. Flower and Ray use only the loopback. They report no use, look for no update and install nothing. The
+script needs Linux.
 """
 
 import argparse
 import ctypes
 import os
 import signal
+import socket
 import statistics
 import subprocess
 import tempfile
 import time
 from collections import defaultdict
-from contextlib import suppress
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 
@@ -29,12 +38,16 @@ import numpy as np
 import rounds
 from sklearn.datasets import load_breast_cancer
 
-CLIENTS = 455
+type Program = subprocess.Popen[bytes]
+type Start = Callable[[list[str]], Program]
+
+HOST = "127.0.0.1"
 POLL_SECONDS = 0.2
 PR_SET_CHILD_SUBREAPER = 36
 OFFLINE = {
     "FLWR_TELEMETRY_ENABLED": "0",
     "FLWR_DISABLE_UPDATE_CHECK": "1",
+    "FLWR_DISABLE_RUNTIME_DEPENDENCY_INSTALLATION": "1",
     "RAY_USAGE_STATS_ENABLED": "0",
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # on Linux too, this makes Ray use the loopback
 }
@@ -46,11 +59,11 @@ from flwr.app import ArrayRecord, Message, MetricRecord, RecordDict
 from flwr.clientapp import ClientApp
 from flwr.serverapp import ServerApp
 from flwr.serverapp.strategy import FedAvg
-from flwr.simulation import run_simulation
 
-TABLE = os.path.abspath("table.npy")
+TABLE = os.path.expanduser("~/table.npy")
 clients, columns = np.load(TABLE).shape
-client, server = ClientApp(), ServerApp()
+client = ClientApp()
+server = ServerApp()
 
 
 @client.train()
@@ -73,39 +86,90 @@ def average(grid, _context):
         fraction_evaluate=0.0, min_train_nodes=clients, min_available_nodes=clients, train_metrics_aggr_fn=count_replies
     )
     strategy.start(grid, ArrayRecord([np.zeros(columns - 1)]), num_rounds=1)
-
+"""
+SIMULATION = """
+from flwr.simulation import run_simulation
 
 one_core_each = {"client_resources": {"num_cpus": 1, "num_gpus": 0.0}, "init_args": {"num_cpus": os.cpu_count()}}
 run_simulation(server, client, num_supernodes=clients, backend_config=one_core_each)
 """
+PROJECT = """
+[project]
+name = "averaging"
+version = "1.0.0"
+
+[tool.flwr.app]
+publisher = "benchmark"
+components = { serverapp = "averaging:server", clientapp = "averaging:client" }
+"""
 
 
-def flower(python: str) -> tuple[float, float]:
+def simulation(start: Start, _home: Path, _clients: int) -> list[Program]:
+    return [start(["python", "-c", FLOWER_APP + SIMULATION])]
+
+
+def supernodes(start: Start, home: Path, clients: int) -> list[Program]:
+    with ExitStack() as held:  # all at once, so that the ports differ
+        port, *ports = [
+            held.enter_context(socket.create_server((HOST, 0))).getsockname()[1] for _ in range(clients + 1)
+        ]
+    files = {
+        "app/averaging.py": FLOWER_APP,
+        "app/pyproject.toml": PROJECT,
+        ".flwr/config.toml": f'[superlink]\ndefault = "here"\nhere = {{ address = "{HOST}:{port}", insecure = true }}',
+    }
+    for name, text in files.items():
+        (home / name).parent.mkdir(exist_ok=True)
+        (home / name).write_text(text, encoding="utf-8")
+    on_loopback = ["--insecure", f"--host={HOST}"]
+    link = start(["flower-superlink", *on_loopback, f"--port={port}"])
+    while not is_listening(port):  # a SuperNode that came too early would back off, which would count against Flower
+        if link.poll() is not None:
+            return [link]
+        time.sleep(0.02)
+    node = ["flower-supernode", *on_loopback, f"--superlink={HOST}:{port}"]
+    nodes = [start([*node, f"--port={own}", f"--node-config=partition-id={row}"]) for row, own in enumerate(ports)]
+    return [link, *nodes, start(["flwr", "run", "app", "here", "--stream"])]
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((HOST, port)) == 0
+
+
+COMPARISONS = {"simulation": (simulation, 455, ["demo", "packed"]), "supernodes": (supernodes, 10, ["10"])}
+"""How Flower is started, the number of its clients, and the rounds of ``rounds.py`` that run beside it."""
+
+
+def flower(python: Path, comparison: str) -> tuple[float, float]:
     """Prints the figures of one round in Flower, and returns its wall time and CPU time."""
+    start_all, clients, _ = COMPARISONS[comparison]
     features, labels = load_breast_cancer(return_X_y=True)
     table = np.column_stack([(features - features.mean(axis=0)) / features.std(axis=0), labels])
     with tempfile.TemporaryDirectory() as home:
-        np.save(Path(home, "table.npy"), table[:CLIENTS])
+        np.save(Path(home, "table.npy"), table[:clients])
         # Without this file, Ray asks the metadata services of three clouds where it runs, even with its statistics off.
         Path(home, "ray_bootstrap_config.yaml").write_text("{}", encoding="utf-8")
-        variables = {**os.environ, **OFFLINE, "HOME": home, "RAY_TMPDIR": home}
+        variables = {**os.environ, **OFFLINE, "HOME": home, "RAY_TMPDIR": home, "FLWR_HOME": f"{home}/.flwr"}
+        variables["PATH"] = f"{python.parent}:{os.environ['PATH']}"  # Flower starts its other programs by their names
         began, ticks = time.monotonic(), {}
-        with Path(home, "log").open("w+", encoding="utf-8") as log:  # a pipe would stay open as long as Ray's processes
+        with Path(home, "log").open("a+", encoding="utf-8") as log:  # a pipe would stay open as long as Ray's processes
+            start = partial(subprocess.Popen, cwd=home, env=variables, stdout=log, stderr=log)
             try:
-                program = subprocess.Popen([python, "-c", FLOWER_APP], cwd=home, env=variables, stdout=log, stderr=log)
-                while program.returncode is None:
+                programs = start_all(start, Path(home), clients)
+                while all(program.poll() is None for program in programs):  # a server ends only if it fails
                     with suppress(subprocess.TimeoutExpired):
-                        program.wait(POLL_SECONDS)
+                        programs[-1].wait(POLL_SECONDS)
                     ticks |= ticks_of_descendants()
                 took = time.monotonic() - began
             finally:
                 end_descendants()
             log.seek(0)
             said = log.read()
-    if f"{CLIENTS} replied" not in said:
-        raise SystemExit(f"{said}\nFlower did not finish a round of {CLIENTS} clients; its messages are above")
+    if f"{clients} replied" not in said:
+        raise SystemExit(f"{said}\nFlower did not finish a round of {clients} clients; its messages are above")
     cpu = sum(ticks.values()) / os.sysconf("SC_CLK_TCK")
-    print(f"Flower: {CLIENTS} replied, {took:.1f} s, {cpu:.1f} s of CPU in {len(ticks)} processes", flush=True)
+    print(f"Flower: {clients} replied, {took:.1f} s, {cpu:.1f} s of CPU in {len(ticks)} processes", flush=True)
     return took, cpu
 
 
@@ -124,36 +188,44 @@ def ticks_of_descendants() -> dict[int, int]:
 
 
 def end_descendants() -> None:
-    """Ends the processes that Ray has left behind, and waits for them, so that they do not count for the next run."""
-    for pid in ticks_of_descendants():
-        with suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGKILL)
-    with suppress(ChildProcessError):
-        while True:
-            os.wait()
+    """Ends the processes that Flower has left, and waits for them, so that they do not count for the next run."""
+    while descendants := ticks_of_descendants():  # a server can start another process meanwhile
+        for pid in descendants:
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        for pid in descendants:
+            with suppress(ChildProcessError):  # its parent has already waited for it
+                os.waitpid(pid, 0)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("python", help="the Python of an environment with Flower")
-    parser.add_argument("--runs", type=int, default=3, help="of each program (default: 3)")
-    options = parser.parse_args()
-    python = str(Path(options.python).absolute())
-    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  # Ray's orphans become children of this process
-
-    programs = {"Flower": partial(flower, python), **{name: partial(rounds.run, name) for name in ("demo", "packed")}}
+def compare(python: Path, comparison: str, runs: int) -> None:
+    _, _, ours = COMPARISONS[comparison]
+    programs = {"Flower": partial(flower, python, comparison), **{name: partial(rounds.run, name) for name in ours}}
     names, times = list(programs), {name: [] for name in programs}
-    for turn in range(options.runs):
+    for turn in range(runs):
         for name in np.roll(names, -turn):
             times[name].append(programs[name]())
-    print(f"\nAs a share of Flower's time in the same turn, median (range) of {options.runs}:")
-    for name in names[1:]:
+    print(f"\nAs a share of the time of Flower's {comparison} in the same turn, median (range) of {runs}:")
+    for name in ours:
         wall, cpu = map(spread, np.divide(times[name], times["Flower"]).T)
-        print(f"{name}: {wall} of the wall time, {cpu} of the CPU time")
+        print(f"{name}: {wall} of the wall time, {cpu} of the CPU time", flush=True)
 
 
 def spread(ratios: np.ndarray) -> str:
     return f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("python", type=Path, help="the Python of an environment with Flower")
+    parser.add_argument("comparisons", nargs="*", choices=list(COMPARISONS))
+    parser.add_argument("--runs", type=int, default=5, help="of each program (default: 5)")
+    options = parser.parse_args()
+    if not options.python.with_name("flwr").exists():
+        parser.error(f"{options.python} has no Flower beside it; install it as --help shows")
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  # Flower's orphans become children of this process
+    for comparison in options.comparisons or COMPARISONS:
+        compare(options.python.absolute(), comparison, options.runs)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """Time and CPU time of whole commands that run rounds, with default settings.
 
-    python benchmarks/rounds.py [demo] [packed] [malicious] [virtual] [graph-virtual] [real] [masked] [64] [1000]
-                                [loaded] [by-hand] [--beside PYTHON]
+    python benchmarks/rounds.py [demo] [packed] [malicious] [virtual] [graph-virtual] [real] [masked] [10] [64]
+                                [1000] [loaded] [by-hand] [--beside PYTHON]
 
 Each name chooses a round, and without a name all of them run:
 
@@ -10,7 +10,7 @@ Each name chooses a round, and without a name all of them run:
 - ``virtual`` has 10,000 peers in 100 clusters on the virtual engine, which start from seed peers. In ``graph-virtual``
   they start from a random graph.
 - ``real`` is the demo on the real clock, and ``masked`` is the demo with masked counts.
-- ``64`` and ``1000`` have that many peer processes.
+- ``10``, ``64`` and ``1000`` have that many peer processes.
 - ``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
 - ``by-hand`` starts a learner and three peers as separate commands.
 
@@ -45,6 +45,7 @@ ROUNDS = {
     "graph-virtual": [*TEN_THOUSAND, "topology.kind=random_regular"],
     "real": ["network.clock=real"],
     "masked": ["mechanism.kind=masked_counts"],
+    "10": ["data.peers=10", "clusters.size=10"],
     "64": ["data.peers=64", "clusters.count=2"],
     "1000": ["data.name=synthetic", "data.peers=1000", "clusters.count=25"],
 }
