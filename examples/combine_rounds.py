@@ -40,7 +40,8 @@ def read_round(folder: Path) -> Round | None:
         raise SystemExit(f"{folder} is not a round of resampling that states its shares; leave it out.")
     clusters = pd.DataFrame(result["clusters"]).assign(members=result["pools"]).set_index("id")
     classes = [share["label"] for share in result["shares"]]
-    reports = pd.read_csv(folder / "noisy.csv", usecols=["cluster", "label"])
+    events = pd.read_json(folder / "facts.jsonl", lines=True)  # here a label is always an index into the classes
+    reports = events.loc[events["fact"] == "Accepted", ["cluster", "label"]].astype(int)
     counts = pd.crosstab(reports["cluster"], reports["label"])
     counts = counts.reindex(columns=range(len(classes)), fill_value=0)  # also the classes that nobody has reported
     counts.columns = classes

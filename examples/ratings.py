@@ -26,8 +26,14 @@ def expected_ratings(folder: Path, new_rows: pd.DataFrame) -> np.ndarray:
     return np.asarray(model.predict_proba(new_rows) @ model.classes_.astype(float))
 
 
+def read_reports(folder: Path) -> pd.DataFrame:
+    """Returns the cluster and label of each report. In the events, a label is always an index into the classes."""
+    events = pd.read_json(folder / "facts.jsonl", lines=True)
+    return events.loc[events["fact"] == "Accepted", ["cluster", "label"]].astype(int)
+
+
 def mean_with_margin(result: dict[str, Any], reports: pd.DataFrame) -> tuple[float, float]:
-    """Returns the mean rating and its 95 % margin, from the contents of `result.json` and `noisy.csv`.
+    """Returns the mean rating and its 95 % margin, from the content of `result.json` and the reports.
 
     The `label` of a report is no rating, but an index into the classes, whose ratings are `values`.
     """
@@ -57,7 +63,7 @@ def main(new_rows: Path, folder: Path) -> None:
     classes = pd.Series([share["label"] for share in result["shares"]])
     if pd.to_numeric(classes, errors="coerce").isna().any():
         raise SystemExit(f"The classes are {', '.join(classes)}; give a round whose classes are all numbers.")
-    mean, margin = mean_with_margin(result, pd.read_csv(folder / "noisy.csv", usecols=["cluster", "label"]))
+    mean, margin = mean_with_margin(result, read_reports(folder))
     print(f"Mean rating, with its 95 % margin: {mean:.2f} ± {margin:.2f}")
     if result["learner"]["method"] != "risk":
         raise SystemExit("This model gives no probabilities, and so no expected rating; it needs the method risk.")

@@ -70,6 +70,14 @@ def test_rounds_count_by_their_pools_whatever_the_order_of_their_classes(saved):
 
 
 @pytest.mark.slow
+def test_classes_that_are_numbers_keep_their_shares(tmp_path):
+    folder = save_run(tmp_path / "numbers", [0] * 50 + [1] * 10, classes="1,0")
+    shares = example.combined_shares(example.read_rounds([folder]))["share"]
+    assert shares.to_dict() == pytest.approx({one["label"]: one["share"] for one in result_of(folder)["shares"]})
+    assert shares["1"] < 0.5
+
+
+@pytest.mark.slow
 def test_models_count_by_their_reports(saved):
     small, large = (load_model(folder).predict_proba(NEW_ROWS)[:, 1] for folder in (saved.small, saved.large))
     reports = result_of(saved.large)["outcomes"]["reported"]

@@ -7,8 +7,9 @@ A run's directory holds
 
 - ``result.json``: the result, written last, so that it shows that the run is complete
 - ``facts.jsonl``: the events, one per line (``events.decode`` reads one)
-- ``noisy.csv``: the mechanism's output, one row per report: the features, ``cluster``, and ``label``, an index into the
-  classes of the data set. Training on it, however often, costs no further privacy
+- ``noisy.csv``: the mechanism's output, one row per report, as ``noisy_table`` writes it. Training on it, however
+  often, costs no further privacy
+- ``README.txt``: explains these files to someone without this package
 - ``config.json``: the configuration, every default written out; its SHA-256 is the result's ``config_hash``
 - what ``statement`` adds: ``guarantee.json``, and ``evidence.json`` where there is any
 """

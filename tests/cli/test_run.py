@@ -141,7 +141,8 @@ def test_directory_has_the_whole_run(capsys, tmp_path):
     assert table.shape == (60, 32)
     assert set(table[:, -1]) == {0, 1}
     assert sorted(path.name for path in (tmp_path / "run").iterdir()) == [
-        "config.json", "facts.jsonl", "guarantee.json", "noisy.csv", "origins.json", "peers.csv", "result.json",
+        "README.txt", "config.json", "facts.jsonl", "guarantee.json", "noisy.csv", "origins.json", "peers.csv",
+        "result.json",
     ]  # fmt: skip
 
 

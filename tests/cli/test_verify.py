@@ -36,7 +36,7 @@ def test_the_short_answer_has_the_guarantee_and_every_check_that_did_not_pass(on
     assert main(["verify", str(one)]) == 0
     checks, verdict = capsys.readouterr().out.split("\n\n")
     assert [line.split()[0] for line in checks.splitlines()] == [
-        "signature", "adversaries", "rule", "receipts", "randomness",
+        "signature", "adversaries", "rule", "receipts", "other", "randomness",
     ]  # fmt: skip
     assert "No check failed, but this run is not private" in verdict
     text = (one / "guarantee.json").read_text()
@@ -53,7 +53,7 @@ def test_each_check_has_one_line(one, capsys):
     lines = [line.split("  ") for line in out.splitlines()]
     assert (status, err) == (0, "")
     assert [line[0].strip() for line in lines][:4] == ["signature", "settings", "deltas", "fewest members"]
-    assert len(lines) == 18
+    assert len(lines) == 19
     assert "FAILED" not in out
     assert out.startswith("signature       not checked  unsigned: run on an in-memory network")
 

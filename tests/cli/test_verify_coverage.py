@@ -60,6 +60,8 @@ def test_a_model_that_is_missing_is_not_checked_and_one_that_is_a_pipe_fails(run
 
 
 def test_files_that_no_check_reads_are_named(run, verified):
+    assert verified(run)["other files"] == ("not checked", "the statement does not cover README.txt")
+    (run / "README.txt").unlink()
     assert "other files" not in verified(run)
     (run / "report.html").touch()
     assert verified(run)["other files"] == ("not checked", "the statement does not cover report.html")

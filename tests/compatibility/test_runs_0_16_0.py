@@ -16,6 +16,7 @@ import pandas as pd
 import pytest
 from support.rounds.stored_rounds import check_predictions, json_output, verified_statuses, work_in_copy_of
 
+from p2p_labeldp.cli import main
 from p2p_labeldp.results.result import Result
 
 SEEDED = ["groups", "digits", "unsorted"]
@@ -39,7 +40,17 @@ def test_a_run_is_verified_and_reported_and_predicts_the_same_columns(capsys, ru
 @pytest.mark.parametrize("run", SEEDED)
 def test_a_seeded_run_is_repeated_with_the_same_reports(capsys, run):
     json_output(capsys, f"run ./{run} --out again")
-    pd.testing.assert_frame_equal(pd.read_csv("again/noisy.csv"), pd.read_csv(f"{run}/noisy.csv"))
+    stored = pd.read_csv(f"{run}/noisy.csv")
+    if run == "digits":  # that version wrote the index of a class, even if the class was a whole number
+        stored["label"] = stored["label"].map({0: 2, 1: 10})
+    pd.testing.assert_frame_equal(pd.read_csv("again/noisy.csv"), stored)
+
+
+@pytest.mark.slow
+def test_the_labels_in_the_table_of_reports_are_still_read_as_indices(capsys):
+    assert set(pd.read_csv("digits/noisy.csv")["label"]) == {0, 1}
+    assert verified_statuses(capsys, "verify digits")["noisy.csv"] == "ok"
+    assert main(["view", "digits", "--as", "learner"]) == 0
 
 
 def test_a_private_run_keeps_its_estimate_of_the_accuracy():

@@ -120,7 +120,7 @@ def test_a_result_with_a_seed_is_marked_as_seeded():
 
 
 def write(directory):
-    directory.write(result=RESULT, facts=FACTS, noisy=NOISY, config=CONFIG)
+    directory.write(result=RESULT, facts=FACTS, noisy=NOISY, config=CONFIG, classes=("no", "yes"))
 
 
 @pytest.mark.parametrize("prepare", [lambda path: None, lambda path: path.mkdir(parents=True)])
@@ -129,7 +129,8 @@ def test_a_new_or_empty_directory_gets_result_events_reports_and_configuration(t
     prepare(path)
     with claimed(path) as directory:
         write(directory)
-    assert sorted(file.name for file in path.iterdir()) == ["config.json", "facts.jsonl", "noisy.csv", "result.json"]
+    names = {"README.txt", "config.json", "facts.jsonl", "noisy.csv", "result.json"}
+    assert {file.name for file in path.iterdir()} == names
     assert from_json((path / "result.json").read_text()) == RESULT
     assert [decode(line) for line in (path / "facts.jsonl").read_bytes().splitlines()] == FACTS
     assert hashlib.sha256((path / "config.json").read_bytes()).hexdigest() == config.config_hash(CONFIG)
@@ -143,7 +144,7 @@ def test_additional_files_get_the_digest_of_the_events_and_precede_the_result(tm
         return {"guarantee.json": "text"}
 
     with claimed(tmp_path) as directory:
-        directory.write(result=RESULT, facts=FACTS, noisy=NOISY, config=CONFIG, more=more)
+        directory.write(result=RESULT, facts=FACTS, noisy=NOISY, config=CONFIG, classes=("no", "yes"), more=more)
     assert seen == [(hashlib.sha256((tmp_path / "facts.jsonl").read_bytes()).hexdigest(), False)]
     assert (tmp_path / "guarantee.json").read_text() == "text"
 
@@ -205,6 +206,6 @@ def test_files_are_written_completely_or_not_at_all_and_the_result_last(tmp_path
         raise OSError("no space left")
 
     with pytest.raises(OSError, match="no space left"), claimed(tmp_path) as directory:
-        directory.write(result=RESULT, facts=recorded(), noisy=NOISY, config=CONFIG)
+        directory.write(result=RESULT, facts=recorded(), noisy=NOISY, config=CONFIG, classes=("no", "yes"))
     assert not list(tmp_path.iterdir())
     assert CLAIM == ".running"

@@ -1,16 +1,13 @@
 """A learner's directory after a crash: the same round may write it again, and no other run may touch it."""
 
-import io
 import json
 import shutil
 from pathlib import Path
 
-import numpy as np
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.results import run_directory
-from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.run_directory import RunDirectory
 
 OWN, OTHER = "aa" * 32, "bb" * 32
@@ -77,14 +74,3 @@ def test_after_a_kill_at_any_step_of_saving_the_round_goes_on_and_no_other_may_b
                 directory.write_files(FILES)
             assert {file.name for file in out.iterdir()} == set(FILES)
     assert step > len(FILES)
-
-
-def test_features_of_any_magnitude_are_saved_as_repr_writes_them():
-    edges = [0.0, -0.0, 1.0, 1e-4, np.nextafter(1e-4, 0), 1e16, np.nextafter(1e16, 0), 5e-324, np.inf, np.nan]
-    values = np.append(edges, np.random.default_rng(0).normal(size=2000) * np.logspace(-8, 20, 2000))
-    peers = np.arange(len(values))
-    noisy = NoisyReports(peers=peers, clusters=peers, features=values[:, None], labels=peers % 2)
-    file = io.BytesIO()
-    run_directory._write_noisy(noisy, file)
-    expected = [f"{value!r},{peer},{peer % 2}" for peer, value in enumerate(values.tolist())]
-    assert file.getvalue().decode().splitlines() == ["x0,cluster,label", *expected]

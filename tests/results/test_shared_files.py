@@ -39,7 +39,6 @@ from p2p_labeldp.results.run_directory import claimed
 pytestmark = pytest.mark.slow
 
 ROWS = 150
-CLASSES = ["no", "yes", "perhaps"]
 FILES = {"columns.json", "config.json", "facts.jsonl", "guarantee.json", "model.npz", "noisy.csv", "result.json"}
 
 
@@ -47,11 +46,12 @@ class Table(NamedTuple):
     header: str
     features: list[str]
     labels: list[int]
+    classes: tuple[str, ...] = ("no", "yes", "perhaps")
 
     def write(self):
         """Sorts the lines by their label, as many tables are, so that a line's number depends on the labels too."""
         rows = sorted(zip(self.labels, self.features, strict=True), key=lambda row: row[0])
-        lines = [f"{self.header},ill", *(f"{features},{CLASSES[label]}" for label, features in rows)]
+        lines = [f"{self.header},ill", *(f"{features},{self.classes[label]}" for label, features in rows)]
         Path("t.csv").write_text("\n".join(lines) + "\n")
 
     def split(self):
@@ -149,7 +149,7 @@ def files_of(table, save, mechanisms):
         assert main(["report", "out"]) == 0
     files = {str(path.relative_to("out")): path.read_bytes() for path in Path("out").rglob("*") if path.is_file()}
     shutil.rmtree("out")
-    assert files.keys() >= {*FILES, "report.html"}
+    assert files.keys() >= {*FILES, "README.txt", "report.html"}
     return files
 
 
@@ -212,6 +212,7 @@ class RealLearner:
 RUNS = {
     "two classes": (table_of(2), command()),
     "three classes": (table_of(3), command()),
+    "classes that are numbers": (table_of(2)._replace(classes=("1", "2")), command("--classes 2,1")),
     "two classes, equal features": (table_of(2, "equal"), command()),
     "three classes, equal features": (table_of(3, "equal"), command()),
     "peers that send messages": (table_of(2), command("--peers 40", engine="virtual")),

@@ -3,18 +3,22 @@
 import csv
 import hashlib
 import json
+import re
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+import msgspec
 
 from p2p_labeldp.config import written
 from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import masked_rounds, mechanism_guarantees, run_files, turnout
+from p2p_labeldp.results import masked_rounds, mechanism_guarantees, noisy_table, run_files, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result, infer_engine
@@ -26,17 +30,27 @@ from p2p_labeldp.user_io.wording import counted
 
 _MODEL_FILES = (run_files.MODEL, run_files.COLUMNS)
 _CHECKED_FILES = {content.NAME, evidence_checks.NAME, "config.json", "result.json", "facts.jsonl", "noisy.csv"}
+_UP_TO_0_16 = re.compile(r"0\.(\d|1[0-6])\.")
 _NAMED_FILES = 5  # other files that a line lists
+
+
+class _SavedClasses(msgspec.Struct):
+    classes: list[str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Kept:
-    """The files that a statement is compared with. ``reports`` has cluster and label of each row in ``noisy.csv``."""
+    """The files that a statement is compared with. ``reports`` has cluster and label of each row in ``noisy.csv``.
+
+    These labels are indices into the classes, as in the events. ``lacks_classes`` says that no file names the classes,
+    so that the labels are the numbers of the file.
+    """
 
     config: bytes
     result: Result
     facts: EventSummary
     reports: list[tuple[int, int]]
+    lacks_classes: bool = False
 
 
 def read(directory: Path) -> Kept:
@@ -59,7 +73,20 @@ def read(directory: Path) -> Kept:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {reason}", field="DIR") from exc
     except ConfigurationError as exc:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {exc}", field="DIR") from exc
-    return Kept(config=config, result=result, facts=summary, reports=reports)
+    if _UP_TO_0_16.match(result.versions.get("p2p_labeldp", "")):  # migration: these wrote every label as its index
+        return Kept(config=config, result=result, facts=summary, reports=reports)
+    if classes := _classes(directory, result):
+        indices = {number: index for index, number in enumerate(noisy_table.label_numbers(classes))}
+        reports = [(cluster, indices.get(number, -1)) for cluster, number in reports]
+    return Kept(config=config, result=result, facts=summary, reports=reports, lacks_classes=not classes)
+
+
+def _classes(directory: Path, result: Result) -> list[str]:
+    """Returns the classes of a run; none if no file names them. Only those of ``columns.json`` have a stated digest."""
+    with suppress(OSError, ValueError, RecursionError):  # the check of the model names a missing or damaged file
+        columns = untrusted_files.content_of(directory / run_files.COLUMNS, longest=MAX_BYTES)
+        return msgspec.json.decode(columns, type=_SavedClasses).classes
+    return [share.label for share in result.shares]
 
 
 def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
@@ -73,7 +100,7 @@ def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
     yield _rosters(statement, kept.facts)
     yield _reports(statement, kept.facts)
     yield _outcomes(statement, kept.facts)
-    yield _noisy(kept)
+    yield _noisy(statement, kept)
     if statement.mechanism.kind == mechanism_guarantees.MASKED_COUNTS:
         yield _sums(statement, kept)
     yield _secrecy(statement, kept.facts)
@@ -215,9 +242,13 @@ def _outcomes(statement: Statement, summary: EventSummary) -> Check:
     return passed(name, ", ".join(f"{count} {outcome}" for outcome, count in stated.items()) or "no peer took part")
 
 
-def _noisy(kept: Kept) -> Check:
+def _noisy(statement: Statement, kept: Kept) -> Check:
     peers = sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))
-    if [kept.facts.accepted[peer] for peer in peers] != kept.reports:
+    accepted = [kept.facts.accepted[peer] for peer in peers]
+    has_lost_classes = kept.lacks_classes and run_files.COLUMNS in statement.model
+    if has_lost_classes and noisy_table.agree_but_for_numbering(kept.reports, accepted):
+        return unchecked("noisy.csv", f"which class each of its labels means needs {run_files.COLUMNS}")
+    if accepted != kept.reports:
         return failed("noisy.csv", "has other clusters or labels than the events")
     return passed("noisy.csv", "has the clusters and labels of the events; features cannot be checked")
 

@@ -29,7 +29,7 @@ from p2p_labeldp.optional.sites import site_state
 from p2p_labeldp.optional.sites.study import Study
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.stored_events import AcceptedFrom
-from p2p_labeldp.results import run_directory
+from p2p_labeldp.results import noisy_table
 
 
 @pytest.mark.slow
@@ -46,7 +46,7 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
     monkeypatch.setattr("p2p_labeldp.optional.sites.learner.absent_after", lambda _study: 0)
     learner = ["learner", "heart.invite", "--key", "learner.key", "--out", "heart"]
     with monkeypatch.context() as patch:
-        patch.setattr(run_directory, "_write_noisy", raise_disk_full)
+        patch.setattr(noisy_table, "write", raise_disk_full)
         assert main(learner) == 1
     assert "Accepted reports are safe" in capsys.readouterr().out
     assert main(learner) == 0

@@ -34,12 +34,12 @@ def digest_of(file):
 
 
 def test_a_signed_round_passes_every_check(saved):
-    assert {path.name for path in saved.directory.iterdir()} == set(FILES)
+    assert {path.name for path in saved.directory.iterdir()} == {*FILES, "README.txt"}
     verdict = verify(saved.directory, learner=saved.scene.learner.hex())
     assert verdict.holds
 
     passed = dict.fromkeys(CHECKS_OF_STATEMENT + CHECKS_OF_FILES + CHECKS_OF_EVIDENCE, CheckStatus.OK)
-    assert statuses(verdict) == passed | {"coins": CheckStatus.UNCHECKED}
+    assert statuses(verdict) == passed | dict.fromkeys(["other files", "coins"], CheckStatus.UNCHECKED)
 
 
 def test_a_run_is_private_only_if_it_passes_and_has_no_seed(local_round, unsigned_run):

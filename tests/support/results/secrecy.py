@@ -20,7 +20,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.results.statement.evidence_checks import from_file
 
 OF_THE_LEARNER = (Opened, Exchanged, Surveyed, Signed, Listed, Pooled, Settled, Accepted, Rejected, Traffic)
-NAMELESS = ("config.json", "guarantee.json", "noisy.csv", "origins.json", "report.html", "result.json")
+NAMELESS = ("README.txt", "config.json", "guarantee.json", "noisy.csv", "origins.json", "report.html", "result.json")
 MODEL = ("columns.json", "model.npz")
 SHARES = {"result.json": '"label": "{}",\n      "share":', "report.html": "<li>share of &#39;{}&#39;:"}
 REPEATED_SHARE = re.compile(rb"<p>(?:Peers&#39; share|Share) of &#39;[^&]+&#39;:")  # in the summary of the page
@@ -40,6 +40,8 @@ def told(directory, ids, classes):
     if "columns.json" in files:  # it lists all classes, which are public
         files["columns.json"] = json.dumps(json.loads(files["columns.json"]) | {"classes": []}).encode()
     files["report.html"] = REPEATED_SHARE.sub(b"", files["report.html"], count=1)
+    for name in classes:  # the page says once which number stands for each class
+        files["README.txt"] = files["README.txt"].replace(f"= '{name}'".encode(), b"", 1)
     for file, entry in SHARES.items():  # the shares list all classes too, each of them once
         entries = [entry.format(name).encode() for name in classes]
         if all(files[file].count(text) == 1 for text in entries):

@@ -172,4 +172,4 @@ def _assemble_run(scene, engine, adversary):
         evidence=evidence,
         keys=scene.collector._keys,
     )
-    return Run(result=result, facts=recorded, noisy=noisy, config=CONFIG, basis=basis)
+    return Run(result=result, facts=recorded, noisy=noisy, config=CONFIG, basis=basis, _classes=("no", "yes"))
