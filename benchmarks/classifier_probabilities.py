@@ -1,23 +1,21 @@
-"""Whether ``LabelDPClassifier.predict_proba`` gives the probability of the true class, and what that costs in time.
+"""Whether ``LabelDPClassifier.predict_proba`` gives the probability of the true class.
 
     python benchmarks/classifier_probabilities.py FOLDER/flchain.csv.gz ... [--seeds 10] [--mechanism resampling]
 
 The tables are those of risk_models.py and many_classes.py, and a quarter of their rows are new to the model. Epsilon is
 1, and the forest is not tuned. Each pair of figures is for ``estimator_``, and then for the classifier. The share is
 the mean probability of the rarest class divided by its true share. The log loss counts a probability below 0.001 as
-0.001. The CPU seconds are those of one training, and of the whole fit with its clusters and its release.
+0.001.
 """
 
 import argparse
 import logging
-import time
 import warnings
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
-from sklearn.base import clone
 from sklearn.ensemble import RandomForestClassifier
 from sklearn.metrics import roc_auc_score
 from sklearn.model_selection import train_test_split
@@ -62,14 +60,10 @@ def figures(model: Any, trial: Trial) -> Floats:
 
 
 def measure(estimator: Any, mechanism: str, trial: Trial, seed: int) -> Floats:
-    """Returns a row for each figure and one for the time, shape (6, 2)."""
+    """Returns a row for each figure, shape (5, 2)."""
     model = LabelDPClassifier(estimator, mechanism=mechanism, tolerated_loss=0, random_state=seed)
-    start = time.process_time()
     model.fit(trial.features, trial.labels)
-    fitted = time.process_time()
-    clone(model.estimator_).fit(trial.features, model.labels_)
-    seconds = [time.process_time() - fitted, fitted - start]
-    return np.vstack([np.column_stack([figures(model.estimator_, trial), figures(model, trial)]), seconds])
+    return np.column_stack([figures(model.estimator_, trial), figures(model, trial)])
 
 
 def main() -> None:
@@ -80,7 +74,7 @@ def main() -> None:
     given = parser.parse_args()
     warnings.simplefilter("ignore", PrivacyWarning)  # these labels are public, so the fits have seeds
     logging.disable(logging.WARNING)
-    titles = ("share", "in training", "log loss", "AUC", "accuracy", "seconds")
+    titles = ("share", "in training", "log loss", "AUC", "accuracy")
     print(f"{'data':11} {'model':8}", *(f"{title:>13}" for title in titles))
     for data in given.data:
         for name, estimator in MODELS.items():

@@ -1,23 +1,17 @@
-"""The sizes, the score and the time of clusters of a given size, beside those of k-means with merging.
+"""The sizes and the score of clusters of a given size, beside those of k-means with merging.
 
     python benchmarks/cluster_sizes.py DATA ... [--sizes 20 50 200] [--scored 50] [--seeds 8] [--deployed]
-    python benchmarks/cluster_sizes.py DATA ... --rows 100000
 
 For n training rows and the size S, k-means gets n // S centres and the minimum S. "Members" is the mean size of a
-peer's cluster, divided by that of equal parts; the first form prints the largest ratio of all seeds. At the size
+peer's cluster, divided by that of equal parts; the script prints the largest ratio of all seeds. At the size
 ``--scored``, each seed also runs a round at epsilon 1. Its score is the AUC for two classes, and otherwise the
 accuracy. The exit status is 1 if a cluster is below S, a ratio is above 1.2, or the mean score is lower than with
 merging. With ``--deployed``, the rounds have the flips of a deployment, and are compared with its default clusters.
-
-With ``--rows``, the rows of each table are drawn again and again, with some noise on their measurements. Only the
-CPU time of the clustering is then compared, and the peak memory of the process is printed.
 
 DATA is as for smaller_clusters.py.
 """
 
 import argparse
-import resource
-import time
 import warnings
 from pathlib import Path
 
@@ -27,14 +21,12 @@ from smaller_clusters import play, read, suggested
 
 from p2p_labeldp import experiment
 from p2p_labeldp.config import Clusters, Config
-from p2p_labeldp.data import kmeans_clusters, thread_limit
-from p2p_labeldp.data.clustering import Clustered, Floats
+from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.experiment import fitted_clusters, preparation
 
 LARGEST_RATIO = 1.2
-NOISE = 0.15  # as a fraction of a measurement's standard deviation
 
 
 def ratio_to_equal_parts(clustered: Clustered, size: int) -> float:
@@ -72,27 +64,6 @@ def score_change(name: str, base: Config, table: UserTable, size: int, seeds: in
     return float(changes.mean())
 
 
-def enlarged(features: Floats, rows: int) -> Floats:
-    """Draws rows with replacement. Zeros and columns with few values get no noise, so that ties remain."""
-    rng = np.random.default_rng(0)
-    drawn = features[rng.integers(len(features), size=rows)]
-    for column in drawn.T:
-        if len(np.unique(column)) > 20:
-            column += (column != 0) * rng.normal(scale=NOISE * column.std(), size=rows)
-    return drawn
-
-
-def compare_times(name: str, features: Floats, classes: tuple[str, ...], size: int) -> None:
-    thread_limit.thread_pools()  # imports scikit-learn
-    began = time.process_time()
-    kmeans_clusters.clustered(features, count=len(features) // size, minimum_size=size, seed=0)
-    merged_seconds = time.process_time() - began
-    equal = fitted_clusters.of_size(features, size, classes)
-    equal_seconds = time.process_time() - began - merged_seconds
-    times = f"{merged_seconds:.2f} s -> {equal_seconds:.2f} s, {equal_seconds / merged_seconds:.1f} times"
-    print(f"{name:10} size {size:4}: {times}; members {ratio_to_equal_parts(equal, size):.2f}", flush=True)
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", nargs="+")
@@ -100,7 +71,6 @@ def main() -> int:
     parser.add_argument("--scored", type=int, default=50)
     parser.add_argument("--seeds", type=int, default=8)
     parser.add_argument("--deployed", action="store_true")
-    parser.add_argument("--rows", type=int)
     given = parser.parse_args()
     warnings.simplefilter("ignore", PrivacyWarning)  # these labels are public
 
@@ -109,16 +79,8 @@ def main() -> int:
     for data in given.data:
         name = Path(data).name.partition(".")[0]
         base, table = read(data)
-        if given.rows:
-            features = enlarged(table.features, given.rows)
-            for size in given.sizes:
-                compare_times(name, features, table.label_space.classes, size)
-        else:
-            are_even += [check_sizes(name, base, table, size, given.seeds) for size in given.sizes]
-            changes.append(score_change(name, base, table, given.scored, given.seeds, deployed=given.deployed))
-    if given.rows:
-        print(f"peak memory: {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MiB")  # in KiB on Linux
-        return 0
+        are_even += [check_sizes(name, base, table, size, given.seeds) for size in given.sizes]
+        changes.append(score_change(name, base, table, given.scored, given.seeds, deployed=given.deployed))
     print(f"mean change of the score: {np.mean(changes):+.4f}")
     return int(not all(are_even) or np.mean(changes) < 0)
 

@@ -18,7 +18,6 @@ within 15 days, and at most 7,000 messages for each peer.
 import argparse
 import random
 import sys
-import time
 import warnings
 from dataclasses import dataclass, replace
 
@@ -101,7 +100,7 @@ def shifts(seeds: int) -> bool:
 
 
 def play_outages(seed: int) -> tuple[float, ...]:
-    """Returns the reports, the days of the round, the messages for each peer, and the seconds of CPU time."""
+    """Returns the reports, the days of the round, and the messages for each peer."""
     settings = {
         "data.peers": PEERS,
         "conditions.without_port": 1,
@@ -110,22 +109,21 @@ def play_outages(seed: int) -> tuple[float, ...]:
         "exchange.mail": 2 * DAY,
         "mechanism.tolerated_loss": 0.25,
     }
-    began = time.process_time()
     chosen = config.load("breast-cancer", overrides=[f"{key}={value}" for key, value in settings.items()])
     result = run(chosen, engine="virtual", seed=seed).result
     days = sum(result.seconds[phase] for phase in ("join", "exchange", "closing", "report")) / DAY
-    return result.conditions.reports, days, result.messages / PEERS, time.process_time() - began
+    return result.conditions.reports, days, result.messages / PEERS
 
 
 def outages(seeds: int) -> bool:
     warnings.simplefilter("ignore")  # of the known seed
     rounds = []
-    print("seed  reports   days  messages  CPU time/s")
+    print("seed  reports   days  messages")
     for seed in range(seeds):
         rounds.append(play_outages(seed))
-        print("{:4} {:8} {:6.1f} {:9,.0f} {:11.1f}".format(seed, *rounds[-1]), flush=True)
-    reports, days, messages, seconds = np.mean(rounds, axis=0)
-    print(f"mean {reports:8.1f} {days:6.1f} {messages:9,.0f} {seconds:11.1f}")
+        print("{:4} {:8} {:6.1f} {:9,.0f}".format(seed, *rounds[-1]), flush=True)
+    reports, days, messages = np.mean(rounds, axis=0)
+    print(f"mean {reports:8.1f} {days:6.1f} {messages:9,.0f}")
     return reports >= LEAST_REPORTS and days <= MOST_DAYS and messages <= MOST_MESSAGES
 
 

@@ -1,15 +1,12 @@
 """What it costs to divide the people of a survey into small clusters, and what each of them costs a real round.
 
     python benchmarks/divided_clusters.py sizes [--people 4800]
-    python benchmarks/divided_clusters.py table FILE [--people 3000]
     python benchmarks/divided_clusters.py rounds [--peers 200 600] [--size 50] [--ports]
 
 All people are invented, and answer one public question with four possible answers.
 
 ``sizes`` simulates the rule and the tolerated loss of a real round. For each size it prints the calls, the margin of
 the share, the widest margin of one answer's share, and the local epsilon. The last size leaves the answers undivided.
-
-``table`` writes the survey as a CSV file that is sorted by its label, for ``large_deployment.py``.
 
 ``rounds`` runs two real rounds (``real_crowd.py``), whose learner has only one row for each answer. Their difference
 gives the cost of one further peer, without the learner's start. The bytes are all that loopback has carried, with the
@@ -60,12 +57,6 @@ def compare_sizes(people: int) -> None:
             print(f"{epsilon:7} {size or 'whole':>6} {figures}", flush=True)
 
 
-def write_table(file: Path, people: int) -> None:
-    bands, labels = survey(people)
-    lines = [f"{BANDS[band]},{('no', 'yes')[label]}\n" for label, band in sorted(zip(labels, bands, strict=True))]
-    file.write_text("age,smoker\n" + "".join(lines), encoding="utf-8")
-
-
 def loopback_bytes() -> int:
     [line] = [line for line in Path("/proc/net/dev").read_text().splitlines() if line.strip().startswith("lo:")]
     return int(line.partition(":")[2].split()[0])
@@ -99,9 +90,6 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parts = parser.add_subparsers(dest="part", required=True)
     parts.add_parser("sizes").add_argument("--people", type=int, default=4800)
-    table = parts.add_parser("table")
-    table.add_argument("file", type=Path)
-    table.add_argument("--people", type=int, default=3000)
     rounds = parts.add_parser("rounds")
     rounds.add_argument("--peers", type=int, nargs=2, default=[200, 600])
     rounds.add_argument("--size", type=int, default=50)
@@ -110,10 +98,7 @@ def main() -> int:
     warnings.simplefilter("ignore")  # of the known seed
     if given.part == "rounds":
         return int(not compare_rounds(given.peers, given.size, has_ports=given.ports))
-    if given.part == "table":
-        write_table(given.file, given.people)
-    else:
-        compare_sizes(given.people)
+    compare_sizes(given.people)
     return 0
 
 

@@ -1,7 +1,6 @@
 """Duration and CPU time of a table's deployed round, beside the time of a bare signed request.
 
     python benchmarks/large_deployment.py TABLE --label COLUMN [--loopback [--against PYTHON]] [OPTIONS OF DEPLOY...]
-    python benchmarks/large_deployment.py --small [--against PYTHON] [--repeats 5]
 
 It needs Docker with Compose, the images that ``configs/deploy/build-image`` builds, and idle cores. It runs the
 commands of the guide: ``deploy compose``, ``up``, ``cp``, ``verify`` and ``predict``. The CPU time is that of all
@@ -14,10 +13,6 @@ of the options of ``deploy``, and the last line compares the CPU times.
 
 The exit status is 1 unless 99 % of the peers report, and 99 % knew their cluster by gossip. If even one report is
 missing, the logs of all parties and ``result.json`` are kept in a temporary folder, whose name is printed.
-
---small instead times 60 peers in four shards on loopback, from the start of the processes until the result is saved.
-The CPU time counts until all have exited. With --against the versions take turns, and the last line compares
-their medians.
 """
 
 import argparse
@@ -32,7 +27,6 @@ import time
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from statistics import median
 from typing import NamedTuple
 
 import yaml
@@ -41,15 +35,14 @@ from lost_shard import LEARNER, Deployment, compose_program, cpu_seconds, deploy
 from p2p_labeldp.engines.phase_lengths import calls_among
 
 LEAST_SHARE = 0.99
-SMALL_PEERS = 60
-SMALL_ROUND = "breast-cancer", "--peers", str(SMALL_PEERS), "--shards", "4", "--cluster-size", "30"
 
 
 class Round(NamedTuple):
-    """The duration of a round, the CPU time of all its parties, and the log of each by its name."""
+    """The duration of a round, the CPU time of all its parties and of its learner, and the log of each by its name."""
 
     seconds: float
     cpu_seconds: float
+    learner_seconds: float
     logs: dict[str, str]
 
 
@@ -89,7 +82,7 @@ def run_in_containers(deployment: Deployment, result: Path) -> Round:
         if up.returncode or copy.returncode:
             keep_logs(logs, result)
             sys.exit(logs[LEARNER][-1000:])
-        return Round(seconds, sum(map(cpu_seconds, logs.values())), logs)
+        return Round(seconds, sum(map(cpu_seconds, logs.values())), cpu_seconds(logs[LEARNER]), logs)
     finally:
         output_of(*compose, "down", "--volumes", "--timeout", "0")
 
@@ -124,10 +117,15 @@ def move_to_loopback(folder: Path) -> dict[str, list[str]]:
     return commands
 
 
+def cpu_of_ended_children() -> float:
+    """Returns the CPU time of the child processes for which this one has waited."""
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
+
 def run_on_loopback(python: str, folder: Path, result: Path) -> Round:
     """Runs the commands of the containers as processes of ``python``, and moves the round's ``result``."""
     commands = move_to_loopback(folder)
-    cpu_before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    cpu_before = cpu_of_ended_children()
     began = time.monotonic()
     with ExitStack() as stack:
         parties = {}
@@ -137,17 +135,18 @@ def run_on_loopback(python: str, folder: Path, result: Path) -> Round:
             parties[name] = stack.enter_context(party)
             stack.callback(party.kill)
         has_failed = parties[LEARNER].wait()
+        learner_seconds = cpu_of_ended_children() - cpu_before
         if not has_failed:
             for party in parties.values():
                 party.wait()
     seconds = time.monotonic() - began
-    cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - cpu_before
+    cpu = cpu_of_ended_children() - cpu_before
     logs = {name: (folder / f"{name}.log").read_text(encoding="utf-8") for name in commands}
     if has_failed:
         keep_logs(logs, folder / LEARNER / "result")
         sys.exit(logs[LEARNER][-1000:])
     (folder / LEARNER / "result").rename(result)
-    return Round(seconds, cpu, logs)
+    return Round(seconds, cpu, learner_seconds, logs)
 
 
 def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[float, bool]:
@@ -157,7 +156,7 @@ def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[
         saved = Path(scratch, "result")
         deployment = deploy(folder, for_deploy, python=python)
         floor_before = request_milliseconds(loopback=loopback)
-        seconds, cpu, logs = (
+        seconds, cpu, learner_seconds, logs = (
             run_on_loopback(python, folder, saved) if loopback else run_in_containers(deployment, saved)
         )
         result = json.loads((saved / "result.json").read_bytes())
@@ -179,64 +178,21 @@ def measure(python: str, for_deploy: Sequence[str], *, loopback: bool) -> tuple[
     call_milliseconds = 1000 * cpu / calls
     ratio = call_milliseconds / ((floor_before + floor_after) / 2)
     print(f"{cpu:.0f} s of CPU time, or {call_milliseconds:.2f} ms for each of {calls:,} calls")
+    print(f"the learner did {learner_seconds / cpu:.0%} of that work")
     print(
         f"bare signed request: {floor_before:.2f} ms before, {floor_after:.2f} ms after; ratio {ratio:.1f}", flush=True
     )
     return cpu, min(reported, knew_cluster) >= LEAST_SHARE * peers
 
 
-def time_small_round(python: str) -> Round:
-    """Runs the small round. Its duration ends when ``result.json`` is written."""
-    with tempfile.TemporaryDirectory(prefix="p2p-small-deployment-") as scratch:
-        folder = Path(scratch, "round")
-        result = Path(scratch, "result", "result.json")
-        deploy(folder, SMALL_ROUND, python=python)
-        began = time.time()
-        whole = run_on_loopback(python, folder, result.parent)
-        seconds = result.stat().st_mtime - began
-        outcomes = json.loads(result.read_bytes())["outcomes"]
-        if outcomes.get("reported") != SMALL_PEERS:
-            keep_logs(whole.logs, result.parent)
-            sys.exit(f"{python}: not all peers reported: {outcomes}")
-    times = f"saved after {seconds:.1f} s, ended after {whole.seconds:.1f} s, {whole.cpu_seconds:.1f} s of CPU time"
-    print(f"{python}: {times}", flush=True)
-    return whole._replace(seconds=seconds)
-
-
-def compare_small_rounds(other_python: str | None, repeats: int) -> None:
-    """Times the small round of this version and of the other, if there is one."""
-    ours: list[Round] = []
-    theirs: list[Round] = []
-    versions = [(sys.executable, ours)]
-    if other_python:
-        versions.append((other_python, theirs))
-    for python, _ in versions:  # as an installation does; otherwise each process could compile the package again
-        output_of(python, "-P", "-c", "import compileall, p2p_labeldp; compileall.compile_dir(p2p_labeldp.__path__[0])")
-    for _ in range(repeats):
-        for python, rounds in versions:
-            rounds.append(time_small_round(python))
-    if not theirs:
-        return
-    time_ratio = median(one.seconds for one in ours) / median(one.seconds for one in theirs)
-    cpu_ratio = median(one.cpu_seconds for one in ours) / median(one.cpu_seconds for one in theirs)
-    print(f"{time_ratio:.2f} of the other version's time until the saved result, and {cpu_ratio:.2f} of its CPU time")
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("table", nargs="?")
-    parser.add_argument("--label", help="column of the labels")
+    parser.add_argument("table")
+    parser.add_argument("--label", required=True, help="column of the labels")
     parser.add_argument("--loopback", action="store_true", help="run processes instead of containers")
     parser.add_argument("--against", metavar="PYTHON", help="Python of the version to compare with")
-    parser.add_argument("--small", action="store_true", help="time a round of 60 peers instead of a table's")
-    parser.add_argument("--repeats", type=int, default=5, help="number of small rounds of each version")
     given, for_deploy = parser.parse_known_args()
     other_python = str(Path(given.against).absolute()) if given.against else None
-    if given.small:
-        compare_small_rounds(other_python, given.repeats)
-        return 0
-    if not (given.table and given.label):
-        parser.error("give a TABLE and --label, or --small")
     if given.against and not given.loopback:
         parser.error("--against needs --loopback")
     table = [given.table, "--label", given.label]

@@ -1,18 +1,12 @@
-"""CPU time and memory of ``simulate`` on a large generated table with ten classes, and the quality of its model.
-
-Claim: with 100,000 rows and with a million, the default method takes at most 1.25 times the CPU time and the memory of
-the method means. A run with a seed also trains the model without privacy, and that is included.
+"""The quality of the model that ``simulate`` trains on a large generated table with ten classes.
 
     python benchmarks/large_table.py [--rows 100000] [--method means] [--mechanism resampling] [--classes 10]
         [--minimum-size 20]
 
-Each call is one run, because the memory is the maximum of the process. The table imitates advertisements: six numbers,
-and four categories with 3 to 15 values.
+The table imitates advertisements: six numbers, and four categories with 3 to 15 values.
 """
 
 import argparse
-import resource
-import time
 import warnings
 from typing import Any
 
@@ -51,7 +45,6 @@ def main() -> None:
     given = parser.parse_args()
     warnings.simplefilter("ignore")  # these labels are generated
     table, labels = advertisements(given.rows, given.classes, seed=1)
-    began = time.process_time()
     run = simulate(
         X=table,
         y=labels,
@@ -62,13 +55,11 @@ def main() -> None:
         seed=0,
         **(REAL_ROUND if given.mechanism == "resampling" else {}),
     )
-    seconds = time.process_time() - began
-    mebibytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
     new_table, true = advertisements(NEW_ROWS, given.classes, seed=2)
     scores = run.predict_proba(new_table)
     accuracy = np.mean(scores.argmax(axis=1) == true)
     print(
-        f"{given.rows:,} rows: {seconds:.1f} CPU seconds, {mebibytes:.0f} MiB;"
+        f"{given.rows:,} rows:"
         f" accuracy {accuracy:.3f} ({run.result.accuracy.non_private:.3f} without privacy),"
         f" mean top score {scores.max(axis=1).mean():.3f}, delta {run.delta * run.result.peers:.2f} / peers"
     )

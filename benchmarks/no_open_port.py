@@ -1,10 +1,8 @@
-"""What a round costs if all peers are outbound-only. All rounds but those of ``crowd`` run on the virtual network.
+"""What a round costs if all peers are outbound-only, on the virtual network.
 
     python benchmarks/no_open_port.py messages [--sizes 50 500]
     python benchmarks/no_open_port.py visits [--leaving 0]
-    python benchmarks/no_open_port.py scale [--peers 500 5000]
     python benchmarks/no_open_port.py people [--seeds 20]
-    python benchmarks/no_open_port.py crowd [--peers 300 3000]
 
 ``messages`` counts what each peer of one cluster sends and receives, with and without ports. Expected: at most 30
 messages for a peer without a port.
@@ -12,18 +10,12 @@ messages for a peer without a port.
 ``visits`` lets 50 peers come by once an hour, in a new random order each time and never together. Each visit is a new
 state machine, and the learner restarts every hour. Expected: all report, in at most 6 visits each.
 
-``scale`` measures the learner's CPU time and memory for clusters of 100 peers. The learner runs again on its own, with
-the messages that it got in the round, so that the peers' work is not counted. Expected: ten times as many peers need at
-most 12 times as much of both.
-
 ``people`` simulates a cluster of 30 with outages, nights and people who give up, and counts how many labels are spent
 and how many give a report. Expected: the fraction that ``BEHAVIOURS`` names. No rule helps if people stop with a spent
 label.
 
-``crowd`` measures the real learner, with real peers on loopback (``real_crowd.py``). It expects the same as ``scale``.
-
 The keys of the virtual network neither sign nor encrypt, and their sealed labels are 24 bytes longer than real ones. So
-the numbers of messages are exact, the bytes are close, and the CPU time leaves out the cryptography.
+the numbers of messages are exact, and the bytes are close.
 """
 
 import argparse
@@ -31,15 +23,12 @@ import gc
 import math
 import random
 import sys
-import time
-import tracemalloc
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
 import numpy as np
-import real_crowd
 
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.config.sections import Exchange
@@ -59,8 +48,8 @@ from p2p_labeldp.runtime.effects import Effect
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 HOUR = 3600
-MOST_MESSAGES, MOST_VISITS, MOST_GROWTH = 30, 6, 12
-CLUSTER_SIZE, PEOPLE = 100, 30
+MOST_MESSAGES, MOST_VISITS = 30, 6
+PEOPLE = 30
 
 
 def generator(seed: int = 0) -> random.Random:
@@ -77,17 +66,14 @@ class Round:
         self,
         peers: int,
         *,
-        clusters: int = 1,
         without_port: float = 1.0,
         mail: int = 120,
         join: float = 0.0,
         seed: int = 0,
     ) -> None:
         end = join or 60.0
-        centres = np.arange(clusters, dtype=float)[:, None]
-        clustering = Clustering(
-            mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(clusters)
-        )
+        centres = np.zeros((1, 1))
+        clustering = Clustering(mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(1))
         terms = RoundParameters(
             classes=("no", "yes"),
             clustering=clustering.to_payload(),
@@ -106,7 +92,7 @@ class Round:
             terms=terms.with_grace_period(
                 Exchange(mail=mail or None).patience_seconds(usual=24 * HOUR), keep_join=bool(join)
             ),
-            features=centres[np.arange(peers) % clusters],
+            features=np.zeros((peers, 1)),
             labels=np.arange(peers) % 2,
             neighbours=[[(peer + 1) % peers] for peer in range(peers)],
             seed=seed,
@@ -115,7 +101,6 @@ class Round:
         self.peers, self.cast = peers, virtual.cast(local)
         self.stores = {party: MemoryStore() for party in (None, *range(peers))}
         self.messages, self.bytes, self.visits = Counter[bytes](), Counter[bytes](), Counter[int]()
-        self.requests: list[tuple[float, bytes, bytes]] = []  # to the learner: time, sender and body
         self.ended: set[bytes] = set()
         self.spent = 0
         self.network = VirtualNetwork(rng=generator(), watcher=self, traced=False)
@@ -163,10 +148,8 @@ class Round:
         self.messages.update((party, to))
         self.bytes.update({party: size, to: size})
 
-    def replied(self, party: bytes, to: bytes, message: Message, reply: Message, now: float) -> None:
+    def replied(self, party: bytes, to: bytes, _message: Message, reply: Message, now: float) -> None:
         self.sent(party, to, reply, now)
-        if party == self.cast.learner.peer_id:
-            self.requests.append((self.network.now, to, wire.encode(message)))
 
     def happened(self, party: bytes, event: Event) -> None:
         self.spent += isinstance(event, Flipped)
@@ -267,63 +250,19 @@ def people(seeds: int) -> bool:
     return holds
 
 
-def _repeat_learner(played: Round) -> Collector:
-    """Gives a new learner the requests of a round, at the same times. It decodes them and encodes its replies."""
-    learner = played.new_learner([])
-    learner.start(0.0)
-    for now, sender, body in played.requests:
-        while (due := learner.wake_at()) is not None and due <= now:
-            learner.wake(due)
-        wire.encode(learner.receive(wire.decode(body), sender, now))
-        learner.effects()
-    assert learner.reports.keys() == played.learner.reports.keys()
-    return learner
-
-
-def _virtual_cost(peers: int) -> real_crowd.Cost:
-    played = Round(peers, clusters=peers // CLUSTER_SIZE).play()
-    seconds = []
-    for _ in range(3):
-        began = time.process_time()
-        _repeat_learner(played)
-        seconds.append(time.process_time() - began)
-    tracemalloc.start()
-    _repeat_learner(played)
-    memory = tracemalloc.get_traced_memory()[1]
-    tracemalloc.stop()
-    return real_crowd.Cost(len(played.learner.reports), min(seconds), memory)
-
-
-def scale(numbers: list[int], measure: Callable[[int], real_crowd.Cost]) -> bool:
-    costs, all_report = [], True
-    for peers in numbers:
-        reports, seconds, memory, *_ = measure(peers)
-        costs.append((seconds, memory))
-        all_report &= reports == peers
-        needs = f"the learner needs {seconds:.2f} s of CPU time and {memory / 1e6:.1f} MB"
-        print(f"{peers} peers: {reports} reports; {needs}", flush=True)
-    growth = np.divide(costs[-1], costs[0])
-    print(f"the last round needs {growth[0]:.1f} times the time and {growth[1]:.1f} times the memory of the first")
-    return all_report and growth.max() <= MOST_GROWTH / 10 * numbers[-1] / numbers[0]
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=("messages", "visits", "scale", "people", "crowd"))
+    parser.add_argument("what", choices=("messages", "visits", "people"))
     parser.add_argument("--sizes", type=int, nargs="+", default=[50, 500], help="members of the cluster, for messages")
     parser.add_argument("--only-without", action="store_true", help="skip the slow comparison with ports, for messages")
     parser.add_argument("--leaving", type=int, default=0, help="members that leave with a spent label, for visits")
-    parser.add_argument("--peers", type=int, nargs="+", help="peers of the rounds, for scale and crowd")
     parser.add_argument("--seeds", type=int, default=20, help="rounds of each behaviour, for people")
     given = parser.parse_args()
-    if given.what != "crowd":
-        gc.disable()  # as the virtual engine does
+    gc.disable()  # as the virtual engine does
     benchmarks = {
         "messages": lambda: messages(given.sizes, compare=not given.only_without),
         "visits": lambda: visits(given.leaving),
-        "scale": lambda: scale(given.peers or [500, 5000], _virtual_cost),
         "people": lambda: people(given.seeds),
-        "crowd": lambda: scale(given.peers or [300, 3000], real_crowd.play),
     }
     return 0 if benchmarks[given.what]() else 1
 

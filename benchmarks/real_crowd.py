@@ -1,4 +1,4 @@
-"""Runs the command ``learner`` with a crowd of peers on loopback, for ``no_open_port.py`` and ``divided_clusters.py``.
+"""Runs the command ``learner`` with a crowd of peers on loopback, for ``divided_clusters.py``.
 
 The learner has its state file, and trains its model. The peers are calls of ``take_part`` in this process, each with
 its own key and connections. They arrive one after the other, and stay online.
@@ -33,7 +33,7 @@ class Cost(NamedTuple):
     reports: int
     seconds: float
     memory: int
-    result: dict | None = None
+    result: dict
 
 
 async def _reports(rows: np.ndarray, learner: str, listen: str | None) -> int:
@@ -45,12 +45,6 @@ async def _reports(rows: np.ndarray, learner: str, listen: str | None) -> int:
 
     async with asyncio.timeout(LONGEST_SECONDS):
         return sum(await asyncio.gather(*map(reports, range(len(rows)))))
-
-
-def play(peers: int) -> Cost:
-    """Runs one round of peers without a port, whose six features the learner has."""
-    rows = np.random.default_rng(0).normal(size=(peers, 6)).round(3)
-    return play_rows(rows, learner_rows=rows)
 
 
 def play_rows(
@@ -81,6 +75,7 @@ def play_rows(
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("peers", type=int, help="of a single round")
-    cost = play(parser.parse_args().peers)
+    parser.add_argument("peers", type=int, help="of a single round, without ports")
+    rows = np.random.default_rng(0).normal(size=(parser.parse_args().peers, 6)).round(3)
+    cost = play_rows(rows, learner_rows=rows)
     print(f"{cost.reports} reports, {cost.seconds:.0f} s of the learner's CPU time, {cost.memory / 1e6:.0f} MB")

@@ -1,24 +1,18 @@
 """Time and CPU time of whole commands that run rounds, with default settings.
 
-    python benchmarks/rounds.py [demo] [packed] [malicious] [virtual] [graph-virtual] [real] [masked] [10] [64]
-                                [1000] [loaded] [by-hand] [--beside PYTHON]
+    python benchmarks/rounds.py [demo] [packed] [10] [malicious] [virtual] [graph-virtual] [loaded] [--beside PYTHON]
 
 Each name chooses a round, and without a name all of them run:
 
 - ``demo`` has one process for each of the demo's 455 peers, and ``packed`` has them in two processes.
+- ``10`` has ten peers, each in its own process.
 - ``malicious`` is the demo with protection against a malicious learner.
 - ``virtual`` has 10,000 peers in 100 clusters on the virtual engine, which start from seed peers. In ``graph-virtual``
   they start from a random graph.
-- ``real`` is the demo on the real clock, and ``masked`` is the demo with masked counts.
-- ``10``, ``64`` and ``1000`` have that many peer processes.
 - ``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
-- ``by-hand`` starts a learner and three peers as separate commands.
 
 ``--beside`` also runs each round with the Python of another environment, such as an earlier release, and prints ratios.
 Each environment uses its own configuration of the demo.
-
-Targets on idle cores: wall time is at most 1.2 times the CPU time over the cores. Masked counts take at most twice the
-demo's CPU time. Three peers by hand need at most 2 s from joining to reporting.
 """
 
 import argparse
@@ -28,9 +22,7 @@ import resource
 import signal
 import subprocess
 import sys
-import tempfile
 import time
-from functools import partial
 
 from p2p_labeldp.results.gossip_spread import GossipResult
 
@@ -40,14 +32,10 @@ TEN_THOUSAND = ["data.name=synthetic", "data.peers=10000", "clusters.count=100"]
 ROUNDS = {
     "demo": [],
     "packed": ["network.peers_per_process=228"],
+    "10": ["data.peers=10", "clusters.size=10"],
     "malicious": ["exchange.adversary=malicious"],
     "virtual": TEN_THOUSAND,
     "graph-virtual": [*TEN_THOUSAND, "topology.kind=random_regular"],
-    "real": ["network.clock=real"],
-    "masked": ["mechanism.kind=masked_counts"],
-    "10": ["data.peers=10", "clusters.size=10"],
-    "64": ["data.peers=64", "clusters.count=2"],
-    "1000": ["data.name=synthetic", "data.peers=1000", "clusters.count=25"],
 }
 BUSY_LOOPS, STOPPED_SECONDS = 4, 20.0
 
@@ -112,48 +100,21 @@ def loaded() -> None:
     print(f"loaded: {result['outcomes']}, {took:.0f} s, {len(processes)} processes stopped; the same reports: {same}")
 
 
-def by_hand() -> None:
-    """Prints the time from the last joining to the last report of three peers, on the ports 7800 to 7803."""
-    with tempfile.TemporaryDirectory() as folder:
-        start = partial(subprocess.Popen, cwd=folder, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        start([*COMMAND, "examples", "--count=3", "--out=people"]).communicate()
-        ids = [start([*COMMAND, "keygen", f"{n}.key"]).communicate()[0].strip() for n in range(4)]
-        learner = start([*COMMAND, "learner", "by-hand", "--key=3.key", "--out=out", "--set=exchange.quorum=3"])
-        learner.stderr.readline()  # it listens
-        known = [
-            "--classes=malignant,benign",
-            f"--learner={ids[3]}@127.0.0.1:7800",
-            f"--contact={ids[0]}@127.0.0.1:7801",
-        ]
-        peers = [
-            start([*COMMAND, "peer", f"people/{n}.json", f"--key={n}.key", f"--listen=127.0.0.1:{7801 + n}", *known])
-            for n in range(3)
-        ]
-        lines = [line.split() for peer in peers for line in peer.communicate()[1].splitlines()]
-        learner.communicate()
-    joined, reported = ([float(line[0]) for line in lines if line[2:3] == [word]] for word in ("joined", "reported"))
-    print(f"by-hand: {len(reported)} reported, the last {max(reported) - max(joined):.1f} s after the last joined")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*")
     parser.add_argument("--beside", metavar="PYTHON")
-    options, known = parser.parse_args(), [*ROUNDS, "loaded", "by-hand"]
-    names, cpu = options.names or known, {}
+    options, known = parser.parse_args(), [*ROUNDS, "loaded"]
+    names = options.names or known
     if not set(names) <= set(known):
         parser.error(f"the names are {', '.join(known)}")
     for name in filter(ROUNDS.__contains__, names):
-        took, cpu[name] = run(name)
+        took, cpu = run(name)
         if options.beside:
             other_took, other_cpu = run(name, options.beside)
-            print(f"    {took / other_took:.2f} of its wall time, {cpu[name] / other_cpu:.2f} of its CPU time")
-    if {"demo", "masked"} <= cpu.keys():
-        print(f"masked counts take {cpu['masked'] / cpu['demo']:.2f} times the CPU time of resampling")
+            print(f"    {took / other_took:.2f} of its wall time, {cpu / other_cpu:.2f} of its CPU time")
     if "loaded" in names:
         loaded()
-    if "by-hand" in names:
-        by_hand()
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.user_io.remedies import for_python, with_options
 
 LONG_SECONDS = 60
-_IF_CLUSTERS_ARE_LOST = 1.5  # their members poll until the round ends; measured with `benchmarks/leaving.py estimate`
+_IF_CLUSTERS_ARE_LOST = 1.5  # their members poll until the round ends; measured with `benchmarks/leaving.py`
 _QUICKER = with_options(
     "{} is much quicker and gives the same reports, accuracy and epsilon, but no messages, round times or gossip",
     "--engine population",
