@@ -2,7 +2,7 @@
 
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --mechanism examples/extending/neighbours.py:Neighbours
 
-It protects much less than resampling. docs/guide/variants.md leads through the study that shows this.
+It protects much less than resampling. docs/optional/variants.md leads through the study that shows this.
 """
 
 from functools import cache

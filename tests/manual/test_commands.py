@@ -42,7 +42,6 @@ MINIMUM_BLOCKS = {
     "docs/guide/python.md": 5,
     "docs/guide/simulate.md": 6,
     "docs/guide/tutorial.md": 11,
-    "docs/guide/variants.md": 3,
     "docs/optional/audits.md": 8,
     "docs/optional/fault-search.md": 1,
     "docs/optional/masked-sums.md": 3,
@@ -52,11 +51,13 @@ MINIMUM_BLOCKS = {
     "docs/optional/sites.md": 1,
     "docs/optional/updates.md": 4,
     "docs/optional/updates-in-depth.md": 5,
+    "docs/optional/variants.md": 3,
     "docs/reference/containers.md": 2,
     "docs/reference/files.md": 3,
     "docs/reference/operations.md": 1,
     "docs/reference/proof.md": 1,
-    "docs/reference/simulation-details.md": 3,
+    "docs/reference/python-details.md": 2,
+    "docs/reference/simulation-details.md": 6,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
 listed."""
@@ -64,13 +65,14 @@ LONG_PAGES = [
     "docs/guide/measure.md",
     "docs/guide/python.md",
     "docs/guide/simulate.md",
-    "docs/guide/variants.md",
     "docs/optional/audits.md",
     "docs/optional/fault-search.md",
     "docs/optional/masked-sums.md",
     "docs/optional/mechanisms.md",
     "docs/optional/updates.md",
     "docs/optional/updates-in-depth.md",
+    "docs/optional/variants.md",
+    "docs/reference/simulation-details.md",
 ]
 """Pages whose commands take more than ten seconds, apart from the two that every new user follows."""
 USUAL_PAGES = [name for name in MINIMUM_BLOCKS if name not in LONG_PAGES] + changed_pages(ROOT, LONG_PAGES)
