@@ -82,7 +82,7 @@ class Data(Section, frozen=True, kw_only=True):
     groups: Annotated[str | None, Text()] = None
     """Name of a column of the table whose values are the clusters, as with ``--groups``. It replaces ``clusters.count``
     and ``clusters.size``. The column is public, but it is a feature only if ``keep`` names it too; see
-    docs/guide/tables.md#use-your-own-clusters."""
+    docs/reference/reading-tables.md#your-own-clusters."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
