@@ -66,14 +66,17 @@ class Round:
         self,
         peers: int,
         *,
+        clusters: int = 1,
         without_port: float = 1.0,
         mail: int = 120,
         join: float = 0.0,
         seed: int = 0,
     ) -> None:
         end = join or 60.0
-        centres = np.zeros((1, 1))
-        clustering = Clustering(mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(1))
+        centres = np.arange(clusters, dtype=float)[:, None]
+        clustering = Clustering(
+            mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(clusters)
+        )
         terms = RoundParameters(
             classes=("no", "yes"),
             clustering=clustering.to_payload(),
@@ -92,7 +95,7 @@ class Round:
             terms=terms.with_grace_period(
                 Exchange(mail=mail or None).patience_seconds(usual=24 * HOUR), keep_join=bool(join)
             ),
-            features=np.zeros((peers, 1)),
+            features=centres[np.arange(peers) % clusters],
             labels=np.arange(peers) % 2,
             neighbours=[[(peer + 1) % peers] for peer in range(peers)],
             seed=seed,
