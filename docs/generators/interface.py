@@ -118,6 +118,7 @@ TOPICS = {
         Entry("results.result.ClusterResult", returned=True),
         Entry("results.result.Accuracy", returned=True),
         Entry("results.result.LearnerResult", returned=True),
+        Entry("results.effects.Effects", returned=True),
         Entry("results.result.NoisyReports", returned=True),
         Entry("optional.updates.shared_result.SharedResult", returned=True),
     ),

@@ -40,7 +40,7 @@ from p2p_labeldp.defaults import LOSS_IF_ALL_STAY
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import central_release, early_warnings, mixed_columns
+from p2p_labeldp.experiment import central_release, early_warnings, finer_clusters, mixed_columns
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
@@ -313,7 +313,8 @@ def release_labels(
             group_sizes.refuse_small(np.bincount(cluster), group_names, least)
     published = release_checks.without_index(X)
     if kind.key in mixed_columns.MECHANISMS:
-        _note_mixing(X, cluster, has_groups=groups is not None)
+        size = finer_clusters.size_for(len(values), epsilon, minimum_size or USUAL_MINIMUM_SIZE)
+        _note_mixing(X, cluster, has_groups=groups is not None, size=size if kind.key == RESAMPLING else None)
     account = Accountant() if accountant is None else accountant
     sizes = np.bincount(cluster).tolist()
     delta = 0.0
@@ -369,13 +370,13 @@ def release_labels(
     )
 
 
-def _note_mixing(X: Any, cluster: Ids, *, has_groups: bool) -> None:
+def _note_mixing(X: Any, cluster: Ids, *, has_groups: bool, size: int | None) -> None:
     try:
         features = _features(X, len(cluster))
     except ConfigurationError:  # with groups, X can be anything that the caller's model reads
         return
     columns = mixed_columns.plain_columns(getattr(X, "columns", None), features.shape[1])
-    if mixing := mixed_columns.of_rows(features, cluster, columns, has_groups=has_groups):
+    if mixing := mixed_columns.of_rows(features, cluster, columns, has_groups=has_groups, size=size, is_simulated=True):
         mixed_columns.log(mixing)
 
 

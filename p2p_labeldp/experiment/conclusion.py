@@ -15,7 +15,7 @@ from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Accepted, Ended, Event
-from p2p_labeldp.experiment import judging, mixed_columns, shares, training
+from p2p_labeldp.experiment import feature_odds, judging, mixed_columns, shares, training
 from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.judging import Judgement
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -76,9 +76,12 @@ def conclude(
     learner = training.describe_training(model, config.learner.model, noisy, mechanism, converged=fits.converged)
     if learner is not None and exact is not None and exact.non_private is not None:
         learner = msgspec.structs.replace(learner, baseline_converged=baseline_fits.converged)
+    counts = shares.counts_of(config, played, guarantees, num_classes=len(label_space), prepared=prepared)
+    columns = reading.columns if reading else mixed_columns.plain_columns(noisy.names, noisy.features.shape[1])
+    effects = feature_odds.of_round(noisy, counts, label_space.classes, columns)
     class_shares = shares.of_round(
-        config,
-        played,
+        counts,
+        noisy,
         guarantees,
         classes=label_space.classes,
         reading=reading,
@@ -105,6 +108,7 @@ def conclude(
         learner=learner,
         verdict=verdict,
         separation=_separation(plan, noisy),
+        effects=effects,
         gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
         unverified=prepared is not None and not prepared.split.verified,
         mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),

@@ -20,14 +20,14 @@ from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.experiment.unmixed_columns import ClustersByValue, unmixed_features
-from p2p_labeldp.mechanisms import kinds, masked_counts, uniform_rr
+from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.results.class_shares import ClassShare, ShareSurvey, ValueShares
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ClusterResult, NoisyReports
 from p2p_labeldp.results.share_intervals import NoisyCounts, ReportCounts
 
-_KINDS = (kinds.RESAMPLING, uniform_rr.KIND.key, masked_counts.KIND.key)
+_KINDS = (kinds.RESAMPLING, uniform_rr.KIND.key, masked_counts.KIND.key, no_privacy.KIND.key)
 _MAX_GROUPS = 100  # that get shares of their own
 _LEAST_REPORTING = 1 / 3  # of each pool of a real round; fewer reports can agree on a value by chance
 
@@ -40,9 +40,24 @@ class ShareFields(TypedDict, total=False):
     pools: list[int]
 
 
+def counts_of(
+    config: Config, played: RoundResult, guarantees: Guarantees, *, num_classes: int, prepared: PreparedRun | None
+) -> ReportCounts | NoisyCounts | None:
+    """Returns the counts of the clusters with a report; None without any, or if the mechanism's bias is not known."""
+    noisy = played.noisy
+    kind = prepared.kind.key if prepared else config.mechanism.kind
+    if kind not in _KINDS or not len(noisy.labels):
+        return None
+    by_id = {cluster.id: cluster for cluster in guarantees["clusters"]}
+    clusters = [by_id[cluster] for cluster in np.flatnonzero(np.bincount(noisy.clusters)).tolist()]
+    if prepared and isinstance(prepared.mechanism, MaskedCounts):
+        return _noisy_counts(prepared.mechanism, noisy, clusters, guarantees["groups"])
+    return _report_counts(played, clusters, num_classes, is_resampled=config.resamples)
+
+
 def of_round(
-    config: Config,
-    played: RoundResult,
+    counts: ReportCounts | NoisyCounts | None,
+    noisy: NoisyReports,
     guarantees: Guarantees,
     *,
     classes: Sequence[str],
@@ -50,19 +65,10 @@ def of_round(
     prepared: PreparedRun | None,
     is_deployed: bool,
 ) -> ShareFields:
-    """Returns the shares of a round; none without reports, or if the bias of its mechanism is not known."""
-    noisy = played.noisy
-    kind = prepared.kind.key if prepared else config.mechanism.kind
-    if kind not in _KINDS or not len(noisy.labels):
+    """Returns the shares of a round with these ``counts``; none without them, or without privacy."""
+    if counts is None or (prepared and prepared.kind.key == no_privacy.KIND.key):
         return ShareFields()
     ids = np.flatnonzero(np.bincount(noisy.clusters)).tolist()
-    by_id = {cluster.id: cluster for cluster in guarantees["clusters"]}
-    clusters = [by_id[cluster] for cluster in ids]
-    counts: ReportCounts | NoisyCounts
-    if prepared and isinstance(prepared.mechanism, MaskedCounts):
-        counts = _noisy_counts(prepared.mechanism, noisy, clusters, guarantees["groups"])
-    else:
-        counts = _report_counts(played, clusters, len(classes), is_resampled=config.resamples)
     pools = dict(zip(ids, counts.members.tolist(), strict=True))
     by_value = []
     for column, values in _unmixed_values(noisy, pools, reading, None if is_deployed else prepared):
@@ -73,7 +79,7 @@ def of_round(
     return ShareFields(
         shares=_overall(counts, noisy, classes),
         shares_by_value=by_value,
-        pools=[pools.get(cluster, 0) for cluster in by_id],
+        pools=[pools.get(cluster.id, 0) for cluster in guarantees["clusters"]],
     )
 
 

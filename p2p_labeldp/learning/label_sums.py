@@ -67,7 +67,7 @@ class LabelSums:
         )
 
     @classmethod
-    def of_counts(cls, clusters: Integers, counts: Integers, variance: float) -> LabelSums:
+    def of_counts(cls, clusters: Integers, counts: Integers, variance: Floats | float) -> LabelSums:
         """Describes noisy counts of all classes, shape (C, 2). Not every counted member needs to have a row."""
         present, groups, sizes = np.unique(clusters, return_inverse=True, return_counts=True)
         share = sizes / np.maximum(counts[present].sum(axis=1), sizes)
@@ -105,7 +105,7 @@ class LabelSums:
         length = 1.0
         for turn in range(_MOST_STEPS):
             risks = expit(odds)
-            slopes, precision = self._slopes_and_precision(terms, risks)
+            slopes, precision = self.slopes_and_precision(terms, risks)
             misfit = self.totals - self.weights @ risks
             weighted = precision @ slopes
             covariance = np.linalg.inv(slopes.T @ weighted + np.diag(1 / priors))
@@ -135,15 +135,22 @@ class LabelSums:
             convergence.report()
         return beta
 
-    def _slopes_and_precision(self, terms: Floats, risks: Floats) -> tuple[Floats, Any]:
-        """Returns the derivatives of the expected totals by intercept and coefficients, and the inverse of V."""
+    def slopes_and_precision(self, terms: Floats, risks: Floats, reporting: Floats | float = 1.0) -> tuple[Floats, Any]:
+        """Returns the derivatives of the expected totals by intercept and coefficients, and the inverse of V.
+
+        ``reporting`` is the share of each group's pool that has a row. With a larger pool, fewer reports share one
+        member's flipped label, but the mean risk of the rows is no longer that of the pool.
+        """
         spread = np.maximum(risks * (1 - risks), 1e-9)
         noise = np.broadcast_to(self.variance, len(self.totals))
         if self.flips is not None:
             sizes = self.weights.sum(axis=1)
             kept = 1 - 2 * self.flips
             reported = self.flips + kept * (self.weights @ risks) / sizes
-            noise = noise + (sizes - 1) * reported * (1 - reported) / kept**2
+            noise = noise + (sizes - 1) * reporting * reported * (1 - reported) / kept**2
+        if np.any(reporting < 1):
+            within = self.weights @ risks**2 - (self.weights @ risks) ** 2 / self.weights.sum(axis=1)
+            noise = noise + 2 * (1 - reporting) * np.maximum(within, 0.0)
         labels = self.weights @ spread
         if not isinstance(self.weights, np.ndarray):
             slopes = (self.weights @ sparse.diags_array(spread)) @ terms

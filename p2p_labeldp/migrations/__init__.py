@@ -13,6 +13,7 @@ Each module opens one kind of stored thing:
     corrected_loss.py       the same for a sweep or a measurement
     stored_sentences.py     finds mechanism, methods and remedies in the sentences of an old result
     earlier_baselines.py    compares the model of an old result with the best constant
+    separation_table.py     shows the separation of each column in a result without effects
     message_counts.py       says that an old result has counted the learner's messages too
     statements.py           what ``verify`` accepts in an old ``guarantee.json``
     class_statements.py     calculates an old statement with more than two classes

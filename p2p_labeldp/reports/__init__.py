@@ -10,7 +10,7 @@
 - ``adversary_view``: what a party, or a coalition, saw of a round
 - ``shares``: how common each class is, and among whom
 - ``summary``: whether the model is of use, and how the round went, in the words that all of them show
-- ``feature_effects``: of which columns the model understates the effect
+- ``feature_effects``: the odds ratios in words, and the columns whose effect the model can miss
 - ``run_differences``: the settings and costs that tell several runs apart
 - ``privacy_answer``: "How private are the labels?" in words
 - ``losses``: members, clusters and labels that a round lost; ``loss_advice``: what would save them in a simulation

@@ -11,7 +11,7 @@
 - ``leading_score``: which score judges a model in every command, and when its accuracy would mislead
 - ``class_shares``: the share of each class in one cluster; ``share_intervals``: in several, and from masked counts
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
-- ``separation``: how well the clusters separate each column, and so how much of its effect a model can show
+- ``effects``: the odds ratio of each feature; ``separation``: how well the clusters separate each column
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
 - ``missing_reports``: why a real learner has no report of a member, and why that shows no selection
 - ``turnout``: who reported or fell silent and why clusters were lost, as far as the learner knows

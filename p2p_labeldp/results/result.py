@@ -31,6 +31,7 @@ from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
 from p2p_labeldp.mechanisms.kinds import RESAMPLING, MethodCode
 from p2p_labeldp.results import json_text
 from p2p_labeldp.results.class_shares import ClassShare, ValueShares
+from p2p_labeldp.results.effects import Effects
 from p2p_labeldp.results.gossip_spread import GossipResult
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
@@ -294,13 +295,16 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     shares_by_value: list[ValueShares] = []
     """The shares for each value of a column with up to 21 values that no cluster mixes, and for up to 100 groups."""
     separation: dict[str, float] = {}
-    """For each column of a user's table, the share of its variance that lies between the clusters of the reports. Below
-    0.4, the model understates the column's effect. Only after resampling or masked counts with several clusters."""
+    """For each column of a user's table, the share of its variance given the other columns that lies between the
+    clusters of the reports. Below 0.4, the model can miss or reverse the column's effect. Only after resampling or
+    masked counts with several clusters."""
     columns: ColumnRoles | None = None
     """Which columns of a user's table are public, and which are not. Left out for other data."""
     end_seconds: float | None = None
     """Takes the place of ``round_seconds`` in a simulation with messages but without any report: the time until its
     last peer had ended. Otherwise left out."""
+    effects: Effects | None = None
+    """The odds ratio of each feature, or why it has none. Left out with more than two classes."""
 
     def __repr__(self) -> str:
         return brief_repr(self)

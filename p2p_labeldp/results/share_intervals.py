@@ -143,6 +143,11 @@ class NoisyCounts:
     shapes: Floats
     scale: float
 
+    @property
+    def variances(self) -> Floats:
+        """The variance of the noise in each cluster's counts."""
+        return 2 * self.shapes * math.exp(-1 / self.scale) / math.expm1(-1 / self.scale) ** 2
+
     def only(self, clusters: npt.NDArray[np.bool_]) -> NoisyCounts:
         """Returns the counts of some of the clusters."""
         return replace(self, counts=self.counts[clusters], members=self.members[clusters], shapes=self.shapes[clusters])

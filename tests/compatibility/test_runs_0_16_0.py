@@ -57,3 +57,12 @@ def test_a_private_run_keeps_its_estimate_of_the_accuracy():
     accuracy = msgspec.json.decode(Path("private/result.json").read_bytes(), type=Result).accuracy
     assert (accuracy.epsilon, accuracy.held_out, accuracy.non_private) == (2.0, 30, None)
     assert [accuracy.private, *accuracy.interval] == pytest.approx([0.8667, 0.6792, 0.9709], abs=1e-4)
+
+
+@pytest.mark.medium
+def test_a_run_without_effects_keeps_its_table_of_separations(capsys):
+    json_output(capsys, "report run --out page.html")
+    page = Path("page.html").read_text(encoding="utf-8")
+    assert "<td>can show</td>" in page
+    assert "This run has measured each column alone" in page
+    assert "odds" not in page

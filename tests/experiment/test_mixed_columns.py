@@ -17,7 +17,7 @@ from p2p_labeldp.experiment.real_round import deployed_learner
 _RNG = np.random.default_rng(0)
 X = pd.DataFrame({"age": np.repeat([25, 65], 40) + _RNG.normal(size=80), "alone": np.arange(80) % 2})
 Y = _RNG.choice(["no", "yes"], 80)
-NOTE = "note: the clusters mix 'alone', so the model will understate its effect"
+NOTE = "note: the clusters mix 'alone', so its effect can be lost"
 TABLE = ["survey.csv", "--label", "lonely", "--clusters", "2"]
 RUN = ["run", *TABLE, "--engine", "population"]
 LEARNER = ["learner", "--listen", "127.0.0.1:7800"]  # it is stopped before it listens
@@ -99,7 +99,7 @@ def test_only_mechanisms_that_read_clusters_get_it(caplog, function, mechanism):
 @pytest.mark.medium
 def test_leaving_out_the_other_column_helps(capsys):
     assert main([*RUN, "--leave-out", "age"]) == 0
-    assert "understate" not in "".join(capsys.readouterr())
+    assert "the clusters mix" not in "".join(capsys.readouterr())
 
 
 @pytest.mark.slow
@@ -107,13 +107,12 @@ def test_leaving_out_the_other_column_helps(capsys):
 def test_the_result_and_its_page_say_it_again(capsys, options):
     X.rename(columns={"alone": "<b>alone"}).assign(lonely=Y).to_csv("survey.csv", index=False)
     assert main([*RUN, *options, "--quiet", "--out", "saved"]) == 0
-    caution = "cannot rule out a large effect of" if "--verbose" in options else "cannot show how much"
-    assert f"{caution} '<b>alone'" in capsys.readouterr().out
+    assert "cannot show how much '<b>alone'" in capsys.readouterr().out
     assert main(["verify", "saved"]) == 0
     assert main(["report", "saved", "--out", "page.html"]) == 0
     page = Path("page.html").read_text(encoding="utf-8")
-    assert "cannot rule out a large effect of &#39;&lt;b&gt;alone" in page
-    assert '<th scope="row">age</th><td>100%</td>' in page
+    assert "cannot show how much &#39;&lt;b&gt;alone" in page
+    assert "can show" not in page
     assert "<b>alone" not in page
 
 

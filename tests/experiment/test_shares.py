@@ -37,7 +37,8 @@ def of_real_round(clusters, labels, events, features=None):
     played = RoundResult(events=events, outcomes={}, rosters=[], noisy=noisy, seconds={})
     guarantees = {"clusters": [ClusterResult(id=cluster, **ROSTER_OF_TWELVE) for cluster in (1, 4, 7)]}
     config = load("breast-cancer")
-    return shares.of_round(config, played, guarantees, classes="ny", reading=None, prepared=None, is_deployed=True)
+    counts = shares.counts_of(config, played, guarantees, num_classes=2, prepared=None)
+    return shares.of_round(counts, noisy, guarantees, classes="ny", reading=None, prepared=None, is_deployed=True)
 
 
 def pooled(cluster, size):
@@ -84,9 +85,8 @@ def test_a_simulation_rules_a_column_out_if_a_member_without_a_report_mixes_it(v
     noisy = NoisyReports(peers=range(1, 24), clusters=clusters[1:], features=features[1:], labels=clusters[1:])
     played = RoundResult(events=[], outcomes={}, rosters=[], noisy=noisy, seconds={}, pool_sizes=[12, 12])
     guarantees = {"clusters": [ClusterResult(id=cluster, **ROSTER_OF_TWELVE) for cluster in (0, 1)]}
-    found = shares.of_round(
-        config, played, guarantees, classes="ny", reading=None, prepared=prepared, is_deployed=False
-    )
+    counts = shares.counts_of(config, played, guarantees, num_classes=2, prepared=prepared)
+    found = shares.of_round(counts, noisy, guarantees, classes="ny", reading=None, prepared=prepared, is_deployed=False)
     assert [one.value for one in found["shares_by_value"]] == expected
 
 

@@ -1,4 +1,4 @@
-"""The share of each column's variance that lies between the clusters."""
+"""The share of each column's variance, given the others, that lies between the clusters."""
 
 import numpy as np
 import pandas as pd
@@ -15,16 +15,33 @@ def test_figures_agree_with_pandas_over_several_blocks_and_with_lost_clusters(of
     rng = np.random.default_rng(0)
     clusters = rng.choice([0, 2, 3, 7], 50_000)
     frame = pd.DataFrame(rng.normal(size=(50_000, 3)) + np.outer(clusters, [0, 0.3, 2]), columns=[*"abc"])
-    expected = frame.groupby(clusters).transform("mean").var() / frame.var()
+    rests = pd.DataFrame(index=frame.index)
+    for name in frame:
+        others = frame.drop(columns=name).assign(intercept=1.0)
+        rests[name] = frame[name] - others @ np.linalg.lstsq(others, frame[name])[0]
+    expected = rests.groupby(clusters).transform("mean").var() / rests.var()
     assert separation.of_columns(frame.to_numpy() + offset, clusters, COLUMNS) == expected.round(2).to_dict()
 
 
 def test_rare_categories_and_gaps_do_not_make_a_column_mixed():
-    clusters = np.arange(100) % 2
-    wards = np.eye(3)[[2, 2, *clusters[2:]]]
+    clusters = np.arange(100) % 4
+    wards = np.eye(3)[[2, 2, 2, 2, *clusters[4:] % 2]]
     columns = [NumberColumn(name="age", marked=True), CategoryColumn(name="ward", categories=("a", "b", "rare"))]
-    features = np.column_stack([clusters, wards[:, 2], wards])
-    assert separation.of_columns(features, clusters, columns) == {"age": 1.0, "ward": 0.92}
+    features = np.column_stack([clusters // 2, np.arange(100) // 4 == 7, wards])
+    assert separation.of_columns(features, clusters, columns) == {"age": 1.0, "ward": 0.86}
+
+
+def test_a_column_is_mixed_if_the_clusters_separate_only_what_another_explains():
+    rng = np.random.default_rng(0)
+    clusters = np.arange(5000) % 10
+    features = clusters[:, None] + rng.normal(scale=0.3, size=(5000, 2))
+    assert separation.of_columns(features[:, :1], clusters, COLUMNS[:1]) == {"a": 0.99}
+    assert separation.mixed(separation.of_columns(features, clusters, COLUMNS[:2])) == ["a", "b"]
+
+
+def test_a_repeated_column_is_not_blamed_on_the_clusters():
+    clusters = np.arange(100) % 2
+    assert separation.of_columns(np.outer(clusters, [1.0, 3.0]), clusters, COLUMNS[:2]) == {"a": 1.0, "b": 1.0}
 
 
 def test_constant_and_huge_columns_get_no_figure():

@@ -239,7 +239,9 @@ def about_mixing(public: PublicRound, rows: npt.NDArray[np.float64]) -> str:
     """Returns the note of ``mixed_columns`` for a round that was fitted to these rows; empty if none is due."""
     if public.config.mechanism.kind not in mixed_columns.MECHANISMS:
         return ""
-    return mixed_columns.of_public_table(rows, Clustering.from_payload(public.clustering), public.reading.columns)
+    fitted = Clustering.from_payload(public.clustering)
+    size = mixed_columns.size_to_try(public.config, len(public.reading.classes))
+    return mixed_columns.of_public_table(rows, fitted, public.reading.columns, size=size)
 
 
 def read_features(

@@ -8,22 +8,27 @@ from collections.abc import Iterable, Sequence
 from typing import Protocol
 
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
+from p2p_labeldp.reports import feature_effects
+from p2p_labeldp.reports.feature_effects import in_words
 from p2p_labeldp.reports.html import markup, svg_charts
-from p2p_labeldp.reports.html.svg_charts import ChartRow, Series
+from p2p_labeldp.reports.html.svg_charts import ChartRow, RatioRow, Series
 from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.adversaries import within_local_epsilon
+from p2p_labeldp.results.effects import Effects
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.privacy_curves import Profile
 from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.risk_figures import RiskFigures, share_interval
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.saved_run import Phase, SavedRun
-from p2p_labeldp.user_io.wording import measured_time, unit_for
+from p2p_labeldp.user_io.long_names import told_apart
+from p2p_labeldp.user_io.wording import measured_time, printable, unit_for
 
 CONFIDENCE = 0.95
 MOST_COLUMNS = 400
 """Maximum number of bars. With more clusters, evenly spaced ones are drawn."""
 FEWEST_NUMBERS = 3
+_NAME_WIDTH = 28  # characters that fit beside a chart
 SIZE = "members of the cluster"
 CORRECT = "share of held-out rows with a correct prediction"
 RANKED = "AUC on held-out rows (1 is perfect)"
@@ -51,6 +56,22 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
     chart = svg_charts.rows(lines, most=total / unit.seconds, label=f"{axis_name} since the round opened")
     caption = f"The phases of the round, which took {took}.{clock}"
     return markup.figure(chart, key=f"{key}-timeline", title="Phases of the round", said=description, caption=caption)
+
+
+def odds_ratios(effects: Effects, *, key: str) -> str:
+    """Draws the odds ratio of each feature with its interval. A feature without one has the reason in its place."""
+    names = told_apart([printable(one.feature) for one in effects.features], _NAME_WIDTH)
+    comparisons = told_apart([printable(feature_effects.comparison(one)) for one in effects.features], _NAME_WIDTH)
+    lines = [
+        RatioRow(name=name, detail=detail, value=one.odds_ratio, interval=one.interval, text=in_words(one))
+        for name, detail, one in zip(names, comparisons, effects.features, strict=True)
+    ]
+    description = "; ".join(
+        printable(f"{one.feature}, {feature_effects.comparison(one)}: {in_words(one)}") for one in effects.features
+    )
+    chart = svg_charts.ratios(lines, label="odds ratio with its 95 % interval")
+    caption = feature_effects.meaning(effects)
+    return markup.figure(chart, key=f"{key}-effects", title="Odds ratios", said=description, caption=caption)
 
 
 def sizes(ascending: Sequence[int], *, key: str) -> str:

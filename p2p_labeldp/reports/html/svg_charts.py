@@ -20,6 +20,10 @@ BOTTOM = 46
 ROOM = 1.06
 """End of an axis, as a multiple of the largest value, so that its mark is not cut."""
 _ROW = 30
+_RATIO_ROW = 32
+_ROWS_ON_A_SCREEN = 15
+_MOST_RATIO_TICKS = 8
+_LETTER = 7.2  # width of a usual letter, with a margin
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,6 +57,17 @@ class ChartRow:
     text: str
     start: float = 0.0
     interval: tuple[float, float] | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RatioRow:
+    """One row of ``ratios``. The ``detail`` stands below the name. Without a value, the text stands in its place."""
+
+    name: str
+    detail: str
+    value: float | None
+    interval: tuple[float, float] | None
+    text: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,6 +143,42 @@ def rows(lines: Sequence[ChartRow], *, most: float, dots: bool = False, label: s
             parts.append(f'<rect class="bar" x="{begin:.1f}" y="{y - 8:.1f}" width="{width:.1f}" height="16"/>')
         parts.append(f'<text x="{WIDTH - right + 10}" y="{y + 4:.1f}">{escape(row.text)}</text>')
     return Drawing(parts=parts, height=height)
+
+
+def ratios(lines: Sequence[RatioRow], *, label: str) -> Drawing:
+    """Draws dots with intervals on a logarithmic axis, with a line at 1. A long chart has its scale at both ends."""
+    left, right = 220, 140
+    top = 22 if len(lines) > _ROWS_ON_A_SCREEN else 4
+    bottom = top + _RATIO_ROW * len(lines)
+    ends = [end for row in lines for end in row.interval or ()]
+    axis = _Axis(min(0.5, *ends) / ROOM, max(2.0, *ends) * ROOM, left, WIDTH - right, True)
+    ticks = axis.ticks()
+    if len(ticks) > _MOST_RATIO_TICKS:
+        ticks = [(value, text) for value, text in ticks if text.strip("0.").startswith("1")]
+    parts = []
+    for value, text in ticks:
+        x = axis.place(value)
+        parts.append(f'<line class="grid" x1="{x:.1f}" x2="{x:.1f}" y1="{top}" y2="{bottom}"/>')
+        heights = (14, bottom + 14) if len(lines) > _ROWS_ON_A_SCREEN else (bottom + 14,)
+        parts += [f'<text x="{x:.1f}" y="{y}" text-anchor="middle">{text}</text>' for y in heights]
+    parts.append(f'<line class="even" x1="{axis.place(1):.1f}" x2="{axis.place(1):.1f}" y1="{top}" y2="{bottom}"/>')
+    parts.append(f'<text x="{(left + WIDTH - right) / 2:.0f}" y="{bottom + 32}" text-anchor="middle">{label}</text>')
+    for number, row in enumerate(lines):
+        y = top + _RATIO_ROW * number + _RATIO_ROW // 2
+        for text, style, below in ((row.name, "name", -2), (row.detail, "aside", 11)):
+            # Capitals are wider than the usual letters, for which a name has been shortened.
+            is_wide = len(text) + sum(map(str.isupper, text)) * 0.7 > (left - 8) / _LETTER
+            squeezed = f' textLength="{left - 10}" lengthAdjust="spacingAndGlyphs"' if is_wide else ""
+            place = f'x="{left - 8}" y="{y + below}" text-anchor="end"{squeezed}'
+            parts.append(f'<text class="{style}" {place}>{escape(text)}</text>')
+        if row.value is None or row.interval is None:
+            parts.append(f'<text class="aside" x="{left + 4}" y="{y + 4}">not estimated: {escape(row.text)}</text>')
+            continue
+        low, high = (axis.place(end) for end in row.interval)
+        parts.append(f'<line class="learner" x1="{low:.1f}" x2="{high:.1f}" y1="{y}" y2="{y}"/>')
+        parts.append(_mark("learner", axis.place(row.value), y))
+        parts.append(f'<text x="{WIDTH - right + 8}" y="{y + 4}">{escape(row.text)}</text>')
+    return Drawing(parts=parts, height=bottom + 40)
 
 
 def columns(values: Sequence[int], *, x_label: str, y_label: str) -> Drawing:
