@@ -1,17 +1,17 @@
 """What it costs to divide the people of a survey into small clusters, and what each of them costs a real round.
 
     python benchmarks/divided_clusters.py sizes [--people 4800]
-    python benchmarks/divided_clusters.py rounds [--peers 200 600] [--size 50] [--ports]
+    python benchmarks/divided_clusters.py rounds [--peers 200 600] [--size 50]
 
 All people are invented, and answer one public question with four possible answers.
 
 ``sizes`` simulates the rule and the tolerated loss of a real round. For each size it prints the calls, the margin of
 the share, the widest margin of one answer's share, and the local epsilon. The last size leaves the answers undivided.
 
-``rounds`` runs two real rounds (``real_crowd.py``), whose learner has only one row for each answer. Their difference
-gives the cost of one further peer, without the learner's start. The bytes are all that loopback has carried, with the
-headers of HTTP, TCP and IP. So this needs Linux, and nothing else may use loopback meanwhile. The exit status is 1
-unless all peers report.
+``rounds`` runs two real rounds of peers without a port (``real_crowd.py``), whose learner has only one row for each
+answer. Their difference gives the cost of one further peer, without the learner's start. The bytes are all that
+loopback has carried, with the headers of HTTP, TCP and IP. So this needs Linux, and nothing else may use loopback
+meanwhile. The exit status is 1 unless all peers report.
 """
 
 import argparse
@@ -62,13 +62,13 @@ def loopback_bytes() -> int:
     return int(line.partition(":")[2].split()[0])
 
 
-def measure_round(peers: int, size: int, *, has_ports: bool) -> tuple[np.ndarray, bool]:
+def measure_round(peers: int, size: int) -> tuple[np.ndarray, bool]:
     """Returns the costs of a real round, and whether all peers have reported."""
     answers = np.eye(len(BANDS))
     bands, _ = survey(peers)
     bytes_before = loopback_bytes()
     options = [f"--cluster-size={size}"]
-    cost = real_crowd.play_rows(answers[bands], learner_rows=answers, options=options, has_ports=has_ports)
+    cost = real_crowd.play_rows(answers[bands], learner_rows=answers, options=options)
     carried = loopback_bytes() - bytes_before
     sizes = sorted(cluster["size"] for cluster in cost.result["clusters"])
     print(f"{cost.reports} of {peers} peers reported, in rosters of {sizes}, after {calls_among(sizes):,} calls")
@@ -76,10 +76,8 @@ def measure_round(peers: int, size: int, *, has_ports: bool) -> tuple[np.ndarray
     return np.array(costs), cost.reports == peers
 
 
-def compare_rounds(peer_counts: list[int], size: int, *, has_ports: bool) -> bool:
-    (fewer, fewer_are_done), (more, more_are_done) = (
-        measure_round(peers, size, has_ports=has_ports) for peers in peer_counts
-    )
+def compare_rounds(peer_counts: list[int], size: int) -> bool:
+    (fewer, fewer_are_done), (more, more_are_done) = (measure_round(peers, size) for peers in peer_counts)
     milliseconds, memory, sent, carried, calls = (more - fewer) / (peer_counts[1] - peer_counts[0])
     print(f"each further peer makes {calls:.0f} calls, and adds {carried:.0f} kB to the traffic of all parties")
     print(f"it costs the learner {milliseconds:.0f} ms of CPU time, {memory:.0f} kB of memory and {sent:.0f} kB sent")
@@ -93,11 +91,10 @@ def main() -> int:
     rounds = parts.add_parser("rounds")
     rounds.add_argument("--peers", type=int, nargs=2, default=[200, 600])
     rounds.add_argument("--size", type=int, default=50)
-    rounds.add_argument("--ports", action="store_true", help="the peers call each other without the learner")
     given = parser.parse_args()
     warnings.simplefilter("ignore")  # of the known seed
     if given.part == "rounds":
-        return int(not compare_rounds(given.peers, given.size, has_ports=given.ports))
+        return int(not compare_rounds(given.peers, given.size))
     compare_sizes(given.people)
     return 0
 

@@ -1,7 +1,7 @@
 """Runs the command ``learner`` with a crowd of peers on loopback, for ``divided_clusters.py``.
 
 The learner has its state file, and trains its model. The peers are calls of ``take_part`` in this process, each with
-its own key and connections. They arrive one after the other, and stay online.
+its own key and connections, and without a port. They arrive one after the other, and stay online.
 """
 
 import argparse
@@ -36,20 +36,18 @@ class Cost(NamedTuple):
     result: dict
 
 
-async def _reports(rows: np.ndarray, learner: str, listen: str | None) -> int:
+async def _reports(rows: np.ndarray, learner: str) -> int:
     async def reports(peer: int) -> bool:
         await asyncio.sleep(peer * ARRIVAL_SECONDS / len(rows))
         label, key = int(rows[peer, 0] > 0), f"keys/{peer}/key"
-        end = await take_part(rows[peer], label, classes=[0, 1], key=key, learner=learner, listen=listen)
+        end = await take_part(rows[peer], label, classes=[0, 1], key=key, learner=learner)
         return end.outcome == "reported"
 
     async with asyncio.timeout(LONGEST_SECONDS):
         return sum(await asyncio.gather(*map(reports, range(len(rows)))))
 
 
-def play_rows(
-    rows: np.ndarray, *, learner_rows: np.ndarray, options: Sequence[str] = (), has_ports: bool = False
-) -> Cost:
+def play_rows(rows: np.ndarray, *, learner_rows: np.ndarray, options: Sequence[str] = ()) -> Cost:
     """Runs a round with a peer for each of the ``rows``, in a temporary directory. ``options`` go to the learner."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with tempfile.TemporaryDirectory() as folder, chdir(folder), warnings.catch_warnings(action="ignore"):
@@ -61,11 +59,11 @@ def play_rows(
         keygen = [*COMMAND, "keygen", "learner.key"]
         name = subprocess.check_output(keygen, text=True, stderr=subprocess.DEVNULL)
         usual = f"features.csv --classes 0,1 --epsilon 1 --key learner.key --out out --listen {at} --quiet".split()
-        relaying = [] if has_ports else ["--set=exchange.mail=120"]
-        command = [*COMMAND, "learner", *usual, f"--set=exchange.quorum={len(rows)}", *relaying, *options]
+        command = [*COMMAND, "learner", *usual, *options]
+        command += [f"--set=exchange.quorum={len(rows)}", "--set=exchange.mail=120"]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL) as learner:
             try:
-                reports = asyncio.run(_reports(rows, f"{name.strip()}@{at}", "127.0.0.1:0" if has_ports else None))
+                reports = asyncio.run(_reports(rows, f"{name.strip()}@{at}"))
                 used = os.wait4(learner.pid, 0)[2]
             finally:
                 learner.kill()
@@ -75,7 +73,7 @@ def play_rows(
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("peers", type=int, help="of a single round, without ports")
+    parser.add_argument("peers", type=int, help="of a single round")
     rows = np.random.default_rng(0).normal(size=(parser.parse_args().peers, 6)).round(3)
     cost = play_rows(rows, learner_rows=rows)
     print(f"{cost.reports} reports, {cost.seconds:.0f} s of the learner's CPU time, {cost.memory / 1e6:.0f} MB")
