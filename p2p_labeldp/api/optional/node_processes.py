@@ -257,8 +257,14 @@ async def _open_the_run() -> None:
     await stopped.wait()
 
 
-if __name__ == "__main__":
+def main() -> int:
+    """Entry point of the processes with nodes, and of the process in the learner's place."""
     if sys.argv[3].isdigit():  # the process in the learner's place has its host here, not a number
         zygote = _Zygote()
-        sys.exit(peer_process.serve(lambda: None, zygote.run_batch, zygote.prepare))
+        return peer_process.serve(lambda: None, zygote.run_batch, zygote.prepare)
     event_loop.run(_open_the_run())
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

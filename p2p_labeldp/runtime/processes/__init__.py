@@ -4,7 +4,7 @@
 their simulated clock. Linux forks them (``forked_processes``). Windows cannot fork, and the system libraries of macOS
 are not safe after a fork. There each process is *spawned* as a new interpreter (``spawned_processes``).
 
-- ``forking``: the *zygote*, which imports all that a peer needs and then forks; ``batches`` hands it the peers' data
+- ``forking``: the *zygote*, which imports the code once and forks all parties; ``batches`` hands it the peers' data
 - ``round_start``: starts the round when every peer listens; ``orders``: the launcher's commands to a process
 - ``event_pipe``: carries the events to the launcher; ``pipes``: what a child inherits, on every system
 - ``process_table``: one row of shared memory for each process; ``bad_network``: the faults that all of them inject

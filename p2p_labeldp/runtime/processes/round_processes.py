@@ -16,7 +16,7 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import IO, Any
 
 import msgspec
 
@@ -26,7 +26,15 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes import pipes, process_table
 from p2p_labeldp.runtime.processes.event_pipe import told
 from p2p_labeldp.runtime.processes.local_round_clock import Signals, Timekeeper
-from p2p_labeldp.runtime.processes.process_table import FIRST_PEER, LEARNER, STATUS, ZYGOTE, ProcessTable
+from p2p_labeldp.runtime.processes.process_table import (
+    COLUMNS,
+    ENDED,
+    FIRST_PEER,
+    LEARNER,
+    STATUS,
+    ZYGOTE,
+    ProcessTable,
+)
 from p2p_labeldp.runtime.processes.round_start import END_SECONDS, Order, RoundStarter
 from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit
 
@@ -64,12 +72,14 @@ class PeerBatches:
 class Processes(Signals, ABC):
     """The processes of one round. ``stack`` ends and closes all, and ``table_fd`` is the file for their table."""
 
-    _learner: subprocess.Popen[bytes]
+    _to_learner: IO[bytes] | None  # its standard input
+    _from_learner: IO[bytes] | None
 
     def __init__(self) -> None:
         self._failure: BaseException | None = None  # of the thread that feeds the peers
         self._output = b""
         self._given_up = False
+        self._abandoned: set[int] = set()  # rows of the processes that still ran when the launcher gave up
         self._ended: set[int] = set()  # has LEARNER once the learner has ended, and ZYGOTE once all peers have
         self._event_fds: list[int] = []
         raise_descriptor_limit()
@@ -89,6 +99,9 @@ class Processes(Signals, ABC):
     def _send_specs(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
         """Gives ``prepared`` to all processes with peers, and ``packed`` of the ``specs`` to each."""
 
+    def _send_no_specs(self) -> None:
+        """Is called instead of ``_send_specs`` if the learner has ended before it gave its address."""
+
     @abstractmethod
     def _announce_opening(self) -> None:
         """Tells the peers that the round is open, so that they need not ask."""
@@ -100,6 +113,14 @@ class Processes(Signals, ABC):
     @abstractmethod
     def _stop_learner(self) -> None:
         """Asks the learner to hand over its data and to end."""
+
+    @abstractmethod
+    def _kill_learner(self) -> None:
+        """Ends the learner at once."""
+
+    @abstractmethod
+    def _learner_status(self, *, wait: bool = False) -> int | None:
+        """Returns the learner's exit status; None while it runs. Raises ``TransportError`` if that cannot be known."""
 
     @abstractmethod
     def _kill_peers(self) -> None:
@@ -157,10 +178,10 @@ class Processes(Signals, ABC):
         self._mappings.callback(table.close)
         self._mappings.callback(self._keeper.close)
         self._register_children()
-        assert self._learner.stdin is not None
+        assert self._to_learner is not None
         return RoundStarter(
             peers=peers,
-            learner=self._learner.stdin,
+            learner=self._to_learner,
             order=order,
             give_up=self._give_up,
             opened=SimpleNamespace(close=self._announce_opening),
@@ -174,12 +195,14 @@ class Processes(Signals, ABC):
         """
 
         def work() -> None:
-            assert self._learner.stdout is not None
+            assert self._from_learner is not None
             try:
                 prepared = peers.prepare()  # while the learner starts
-                if line := self._learner.stdout.readline().decode().strip():
+                if line := self._from_learner.readline().decode().strip():
                     self._send_specs(prepared, peers.specs(Address.parse(line)), peers.packed)
-                    self._output = self._learner.stdout.read()
+                    self._output = self._from_learner.read()
+                else:
+                    self._send_no_specs()
             except BaseException as exc:
                 self._failure = exc
 
@@ -192,8 +215,9 @@ class Processes(Signals, ABC):
 
     def _handle_ended_processes(self, opening: RoundStarter) -> None:
         """Acts on the end of a process."""
-        self._raise_failure()
-        if LEARNER not in self._ended and self._learner.returncode is not None:
+        status = self._learner_status()
+        self._raise_failure(status)
+        if LEARNER not in self._ended and status is not None:
             self._ended.add(LEARNER)
             self._table.end(LEARNER)
             opening.without_learner()
@@ -202,30 +226,31 @@ class Processes(Signals, ABC):
             opening.open()  # the learner waits for this even if no peer is left
             self._stop_learner()
             if not self._table.simulated:
-                self._keeper.later(END_SECONDS, self._kill_learner)
-        if self._table.simulated and any(self._table.body[STATUS :: process_table.COLUMNS]):
+                self._keeper.later(END_SECONDS, self._give_up_learner)
+        if self._table.simulated and any(self._table.body[STATUS::COLUMNS]):
             opening.open()  # a dead peer will never listen; the clock still waits for the others
 
-    def _raise_failure(self) -> None:
+    def _raise_failure(self, learner_status: int | None) -> None:
         if self._failure is not None:
             raise self._failure
         stopped = -signal.SIGTERM if ZYGOTE in self._ended else None  # our own signal can meet the learner as it exits
-        if (status := self._learner.poll()) and status != stopped:
-            raise TransportError(f"the learner {self._describe_exit(LEARNER, status)}")
+        if learner_status and learner_status != stopped:
+            raise TransportError(f"the learner {self._describe_exit(LEARNER, learner_status)}")
 
     def _give_up(self) -> None:
         self._given_up = True
+        self._abandoned |= {row for row, ended in enumerate(self._table.body[ENDED::COLUMNS]) if not ended}
         self._kill_peers()
 
-    def _kill_learner(self) -> None:
+    def _give_up_learner(self) -> None:
         self._keeper.hung.add(LEARNER)
-        self._learner.kill()
+        self._kill_learner()
 
     def finish(self) -> bytes:
         """Returns the learner's data. Call it after the last event."""
-        self._learner.wait()
+        status = self._learner_status(wait=True)
         self._feeder.join()
-        self._raise_failure()
+        self._raise_failure(status)
         self._peers_have_ended(wait=True)
         return self._output
 
@@ -239,7 +264,7 @@ class Processes(Signals, ABC):
             status = int(self._table.row(row)[STATUS])
             if tracebacks[row]:
                 fate = "crashed"
-            elif status:
+            elif status and row not in self._abandoned:
                 fate = self._describe_exit(row, status)
             else:
                 fate = "was ended, because it had no outcome long after the round"

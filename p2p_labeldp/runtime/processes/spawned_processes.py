@@ -37,6 +37,7 @@ class SpawnedProcesses(Processes):
         rows = range(FIRST_PEER, len(self._table.body) // COLUMNS)
         _warn_of_short_memory(len(rows))
         self._learner = self._spawn(LEARNER, self._learner_module, self._arguments)
+        self._to_learner, self._from_learner = self._learner.stdin, self._learner.stdout
         self._peers = {row: self._spawn(row, self._peer_module, [str(row)]) for row in rows}
         self._table.row(ZYGOTE)[PID] = os.getpid()
         self._table.end(ZYGOTE)
@@ -83,6 +84,12 @@ class SpawnedProcesses(Processes):
     def _stop_learner(self) -> None:
         self._send_order(LauncherOrder.STOP, LEARNER)
 
+    def _kill_learner(self) -> None:
+        self._kill(self._learner)
+
+    def _learner_status(self, *, wait: bool = False) -> int | None:
+        return self._learner.wait() if wait else self._learner.poll()
+
     def _kill_peers(self) -> None:
         for process in self._peers.values():
             self._kill(process)
@@ -95,7 +102,7 @@ class SpawnedProcesses(Processes):
         for row, process in self._peers.items():
             status = process.wait() if wait else process.poll()
             if status is not None and not self._table.row(row)[ENDED]:
-                self._table.end(row, 0 if self._given_up else status)
+                self._table.end(row, status)
         return all(process.returncode is not None for process in self._peers.values())
 
 

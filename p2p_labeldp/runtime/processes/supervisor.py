@@ -79,7 +79,7 @@ def conduct(
         started_early = _early.get({}).pop((learner, zygote), None)
         processes = started_early or _create_processes(learner, zygote, learner_place[0], str(learner_place[1]))
         stack.enter_context(processes.stack)
-        processes.leave_cores(0)  # before the table is written: only then do they start threads or fork
+        processes.leave_cores(0)  # before the table is written: only then does the zygote fork
         simulated = simulated_period is not None
         table = ProcessTable.create(
             processes.table_fd,
@@ -120,9 +120,9 @@ def conduct(
 
 @contextmanager
 def started_early(learner: str, zygote: str) -> Iterator[None]:
-    """Starts both modules for the first ``conduct`` in the block. They load their code in the meantime.
+    """Starts the zygote for the first ``conduct`` in the block. It loads the code of both modules in the meantime.
 
-    Until then they leave a core to the launcher, because the round waits for its work, not for theirs. Spawned
+    Until then it leaves a core to the launcher, because the round waits for the launcher's work. Spawned
     processes start only with the round, because their number is not known before.
     """
     run = _create_processes(learner, zygote)

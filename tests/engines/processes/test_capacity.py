@@ -74,9 +74,9 @@ def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
             with suspend_processes(pids):
                 seen.update({pid: taken(pid) for pid in pids})
 
-    launcher.play(local, on_event=look)
-    peers = [found for found in seen.values() if found["parent"] != os.getpid()]
-    shared = [found for found in seen.values() if found["parent"] == os.getpid()]
+    peer_pids = launcher.play(local, on_event=look).placement.peer_pids
+    peers = [found for pid, found in seen.items() if pid in peer_pids]
+    shared = [found for pid, found in seen.items() if pid not in peer_pids]
     assert (len(peers), len(shared)) == (len(local), 2)
     for found in peers:
         assert capacity.PEER_BYTES / 2 < found["memory"] <= capacity.PEER_BYTES
@@ -92,7 +92,6 @@ def taken(pid):
     private = sum(map(int, re.findall(r"^Private_(?:Clean|Dirty):\s+(\d+)", rollup, re.M)))
     tables = int(re.search(r"VmPTE:\s+(\d+)", status)[1])
     return {
-        "parent": int(re.search(r"PPid:\s+(\d+)", status)[1]),
         "memory": 1024 * (private + tables),
         "threads": int(re.search(r"Threads:\s+(\d+)", status)[1]),
         "descriptors": len(os.listdir(here / "fd")),

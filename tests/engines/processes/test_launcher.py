@@ -131,13 +131,13 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(ro
 
 
 @pytest.mark.slow
-def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fails(monkeypatch):
+def test_the_zygote_starts_while_the_data_are_prepared_and_ends_if_that_fails(monkeypatch):
     def prepare(*_, **__):
-        wait_for(lambda: len(processes_of(os.getpid())) == 2, seconds=300)  # a new process shows its command late
-        raise ConfigurationError("both run")
+        wait_for(lambda: processes_of(os.getpid()), seconds=300)  # a new process shows its command late
+        raise ConfigurationError("it runs")
 
     monkeypatch.setattr(preparation, "prepare", prepare)
-    with pytest.raises(ConfigurationError, match="both run"):
+    with pytest.raises(ConfigurationError, match="it runs"):
         experiment.run(config.from_mapping({"data": {"name": "iris"}}), engine="processes", seed=0)
     assert not processes_of(os.getpid())
 
@@ -160,19 +160,24 @@ def marked(local):
     return dataclasses.replace(local, features=features)
 
 
-def holds(pid):
-    """Returns the peers whose marked features are in the memory of a process, in MessagePack's or native byte order."""
-    found = set()
+def memory_of(pid):
+    """Yields the content of each region of memory that a process can write."""
     regions = re.findall(r"^([0-9a-f]+)-([0-9a-f]+) rw", Path(f"/proc/{pid}/maps").read_text(), re.M)
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
         for first, last in regions:
             try:
                 memory.seek(int(first, 16))
-                content = memory.read(int(last, 16) - int(first, 16))
+                yield memory.read(int(last, 16) - int(first, 16))
             except OSError:  # a region that can't be read
                 continue
-            found |= {content[at.end() : at.end() + 2] for at in re.finditer(re.escape(MARK), content)}
-            found |= {content[at.start() - 2 : at.start()][::-1] for at in re.finditer(re.escape(MARK[::-1]), content)}
+
+
+def holds(pid):
+    """Returns the peers whose marked features are in the memory of a process, in MessagePack's or native byte order."""
+    found = set()
+    for content in memory_of(pid):
+        found |= {content[at.end() : at.end() + 2] for at in re.finditer(re.escape(MARK), content)}
+        found |= {content[at.start() - 2 : at.start()][::-1] for at in re.finditer(re.escape(MARK[::-1]), content)}
     return {int.from_bytes(ordinal, "big") for ordinal in found}
 
 
@@ -194,6 +199,34 @@ def test_a_peer_process_holds_only_its_own_example(round_of):
     held = sorted(seen.values(), key=len)
     assert [len(examples) for examples in held] == [0, 0] + [1] * len(local)  # learner and zygote, then the peers
     assert set.union(*held) == set(range(len(local)))
+
+
+def descriptors_of(pid):
+    """Returns what each open descriptor of a process refers to."""
+    return {int(link.name): str(link.readlink()) for link in Path(f"/proc/{pid}/fd").iterdir()}
+
+
+@pytest.mark.slow
+def test_the_learner_and_the_peers_share_no_secret_although_one_process_forks_them(round_of, monkeypatch):
+    """Each secret is in the memory of one process only, and only the learner has the pipes to and from the launcher."""
+    local = with_simulated_clock(round_of(seed=1, sizes=(5,), **EARLY | {"quorum": 5}), seed=None)
+    secrets = [os.urandom(32) for _ in range(len(local))]
+    monkeypatch.setattr(launcher, "draw_secrets", lambda _local: secrets)
+    memory, descriptors = {}, {}
+
+    def look(event):
+        if isinstance(event, Joined) and not memory:
+            pids = processes_of(os.getpid())
+            with suspend_processes(pids):
+                memory.update({pid: b"".join(memory_of(pid)) for pid in pids})
+                descriptors.update({pid: descriptors_of(pid) for pid in pids})
+
+    played = launcher.play(local, on_event=look)
+    learner, peers = played.placement.learner_pid, played.placement.peer_pids
+    for owner, secret in zip((learner, *peers), (played.collected.identity, *secrets), strict=True):
+        assert [pid for pid, content in memory.items() if secret in content] == [owner]
+    for pipe in (descriptors[learner][0], descriptors[learner][1]):
+        assert [pid for pid, opened in descriptors.items() if pipe in opened.values()] == [learner]
 
 
 @pytest.mark.slow

@@ -4,10 +4,9 @@ import dataclasses
 import functools
 import os
 import re
-from pathlib import Path
 
 import pytest
-from support.rounds.launched_round import processes_of, with_simulated_clock, write_faults
+from support.rounds.launched_round import session_leader, with_simulated_clock, write_faults
 from support.rounds.synthetic_round import make_round
 
 from p2p_labeldp import events
@@ -152,8 +151,7 @@ def test_the_processes_are_those_in_which_the_parties_ran(peers_per_process, tmp
 
     def find_learner(event):
         if isinstance(event, events.Opened):
-            commands = {pid: Path(f"/proc/{pid}/cmdline").read_bytes() for pid in processes_of(os.getpid())}
-            learners.extend(pid for pid, command in commands.items() if launcher.LEARNER.encode() in command)
+            learners.append(session_leader(os.getpid(), "learner"))
 
     local = with_simulated_clock(small_round(quorum=SIZE), peers_per_process=peers_per_process)
     done = launcher.play(local, on_event=find_learner)

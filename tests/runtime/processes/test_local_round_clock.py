@@ -19,7 +19,7 @@ import pytest
 from support import depth
 from support.features import needs
 from support.rounds.every_engine import population_result
-from support.rounds.launched_round import processes_of, wait_for, write_faults
+from support.rounds.launched_round import processes_of, session_leader, wait_for, write_faults
 
 from p2p_labeldp import events
 from p2p_labeldp.engines.processes import launcher
@@ -52,12 +52,6 @@ def inject(monkeypatch, tmp_path):
 
 def outcomes(played):
     return collections.Counter(event.outcome for event in played.events if isinstance(event, Ended))
-
-
-def started(module):
-    """Returns the id of the launcher's own child that runs ``module``."""
-    ours = [pid for pid in processes_of(os.getpid()) if os.getsid(pid) == pid]
-    return next(pid for pid in ours if module.encode() in Path(f"/proc/{pid}/cmdline").read_bytes())
 
 
 def assert_lost(played, caplog, fates):
@@ -135,7 +129,7 @@ def test_nobody_is_killed_while_the_children_are_stopped_or_after_the_launcher_w
     monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
 
     def stop(*modules):
-        stopped = [started(module) for module in modules]
+        stopped = [session_leader(os.getpid(), module) for module in modules]
         for group in stopped:
             os.killpg(group, signal.SIGSTOP)
         threading.Timer(3.0, lambda: [os.killpg(group, signal.SIGCONT) for group in stopped]).start()
@@ -158,9 +152,29 @@ def test_a_killed_learner_or_zygote_ends_the_run_in_one_line(local, capfd, modul
     with pytest.raises(TransportError, match=f"^the {name} was killed by SIGKILL, perhaps for lack of memory$"):
         launcher.play(
             dataclasses.replace(local, simulated_clock=simulated),
-            on_event=lambda _event: first and os.kill(started(first.pop()), signal.SIGKILL),
+            on_event=lambda _event: first and os.kill(session_leader(os.getpid(), first.pop()), signal.SIGKILL),
         )
     assert not capfd.readouterr().err
+
+
+def test_a_learner_that_crashes_before_it_listens_ends_the_run_with_its_traceback(local, tmp_path, monkeypatch, capfd):
+    crash = "from p2p_labeldp.engines.processes import learner; learner.main = lambda: 1 / 0"
+    (tmp_path / "sitecustomize.py").write_text(crash)
+    monkeypatch.syspath_prepend(tmp_path)
+    with pytest.raises(TransportError, match=r"^the learner ended with status 1; its messages are above$"):
+        launcher.play(local)
+    assert "ZeroDivisionError" in capfd.readouterr().err
+
+
+def test_the_learner_still_hands_over_its_data_when_the_launcher_gives_up_on_the_peers(local, monkeypatch, caplog):
+    """The launcher gives up while the learner, which is a child of the zygote, still waits for the peers to join."""
+    order = launcher._make_learner_order
+    monkeypatch.setattr(launcher, "_make_learner_order", lambda *arguments: (order(*arguments)[0], 0.0))
+    played = launcher.play(local)
+    assert outcomes(played) == {Outcome.FAILED: PEERS}
+    assert not played.collected.reports
+    (message,) = caplog.messages
+    assert message.endswith("the process was ended, because it had no outcome long after the round")
 
 
 def test_an_error_while_the_peers_get_their_data_ends_the_run(local, monkeypatch):
@@ -181,7 +195,7 @@ def test_a_round_needs_no_memfd_and_runs_no_file_of_the_working_directory(local,
     assert outcomes(launcher.play(local)) == {Outcome.REPORTED: PEERS}
 
 
-def test_processes_that_start_early_leave_the_launcher_a_core_only_until_the_round(local):
+def test_a_zygote_that_starts_early_leaves_the_launcher_a_core_only_until_the_round(local):
     cores, in_the_round = len(os.sched_getaffinity(0)), []
 
     def cores_of_each():
@@ -192,8 +206,8 @@ def test_processes_that_start_early_leave_the_launcher_a_core_only_until_the_rou
             in_the_round.extend(cores_of_each())
 
     with supervisor.started_early(launcher.LEARNER, launcher.ZYGOTE):
-        wait_for(lambda: len(cores_of_each()) == 2, seconds=300)
-        assert cores_of_each() == [max(cores - 1, 1)] * 2
+        wait_for(lambda: cores_of_each(), seconds=300)
+        assert cores_of_each() == [max(cores - 1, 1)]
         assert outcomes(launcher.play(local, on_event=look)) == {Outcome.REPORTED: PEERS}
     assert in_the_round == [cores] * (PEERS + 2)
 

@@ -1,9 +1,9 @@
-"""Runs a process of a round and records everything that it sends and receives. It can switch one defence off.
+"""Runs the zygote of a round and records everything that its forks send and receive.
 
     python tapped.py DIRECTORY SABOTAGE MODULE ARGUMENT...
 
 Each process appends all bytes of its sockets, and all events that it writes to its pipe, to its own file in DIRECTORY.
-The recording replaces system calls below HTTP, so it needs no special rights.
+The recording replaces system calls below HTTP, so it needs no special rights. SABOTAGE switches one defence off.
 """
 
 import asyncio
@@ -17,6 +17,7 @@ from pathlib import Path
 
 import msgspec
 
+from p2p_labeldp.engines.processes import learner
 from p2p_labeldp.network import collector_host
 from p2p_labeldp.runtime.sockets import event_loop
 
@@ -127,18 +128,18 @@ def main():
     tap = Tap(Path(directory))
     SABOTAGES[name]()
     event_loop.busy = asyncio.new_event_loop  # uvloop makes its system calls in C, unrecorded
-    if module.endswith("zygote"):
-        warm_up = started.warm_up
-        started.warm_up = lambda: (warm_up(), tap.install())  # the warm-up before the forks is not part of the round
-    else:
-        tap.install()
-        keys = started.Keys
+    warm_up, learner_main, keys = started.warm_up, learner.main, learner.Keys
+    started.warm_up = lambda: (warm_up(), tap.install())  # the warm-up before the forks is not part of the round
 
-        def noted(secret):
-            tap.note("key", 0.0, None, None, "kept", secret)
-            return keys(secret)
+    def noted(secret):
+        tap.note("key", 0.0, None, None, "kept", secret)
+        return keys(secret)
 
-        started.Keys = collector_host.Keys = noted
+    def tapped_learner():
+        learner.Keys = collector_host.Keys = noted
+        return learner_main()
+
+    learner.main = tapped_learner
     sys.argv = [module, *arguments]
     return started.main()
 

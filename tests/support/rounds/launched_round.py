@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 
 from p2p_labeldp import randomness
@@ -48,6 +49,13 @@ def _belongs_to_launcher(pid: int, launcher_pid: int) -> bool:
         return False
     _python, _dash_m, module, parent = command[:4]
     return module.startswith(b"p2p_labeldp.engines.") and parent == str(launcher_pid).encode()
+
+
+def session_leader(launcher_pid: int, role: str) -> int:
+    """Returns the id of the ``zygote`` or of the ``learner``, which the zygote has forked. Only they lead sessions."""
+    leaders = [pid for pid in processes_of(launcher_pid) if os.getsid(pid) == pid]
+    (found,) = (pid for pid in leaders if (psutil.Process(pid).ppid() == launcher_pid) == (role == "zygote"))
+    return found
 
 
 def wait_for(condition: Callable[[], object], *, seconds: float) -> None:

@@ -67,17 +67,17 @@ def test_a_killed_peer_delays_one_round_only():
 
 
 def peers_of(launching):
-    """Returns the process ids of the zygote's children."""
+    """Returns the process ids of the zygote's children, except the learner, which leads a session of its own."""
     found = []
     for entry in filter(str.isdigit, os.listdir("/proc")):
         try:
             with open(f"/proc/{entry}/stat") as file:
-                parent = int(file.read().rpartition(")")[2].split()[1])
+                parent, _group, session = map(int, file.read().rpartition(")")[2].split()[1:4])
             with open(f"/proc/{parent}/stat") as file:
                 grandparent = int(file.read().rpartition(")")[2].split()[1])
         except OSError, ValueError:
             continue
-        if grandparent == launching:
+        if grandparent == launching and session == parent:
             found.append(int(entry))
     return found
 
