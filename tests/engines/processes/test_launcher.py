@@ -31,6 +31,7 @@ from support.rounds.launched_round import (
     suspend_processes,
     wait_for,
     with_simulated_clock,
+    write_faults,
 )
 
 from p2p_labeldp import config, events, experiment
@@ -227,6 +228,20 @@ def test_the_learner_and_the_peers_share_no_secret_although_one_process_forks_th
         assert [pid for pid, content in memory.items() if secret in content] == [owner]
     for pipe in (descriptors[learner][0], descriptors[learner][1]):
         assert [pid for pid, opened in descriptors.items() if pipe in opened.values()] == [learner]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("adversary", "keeps"), [("curious", True), ("malicious", False)])
+def test_a_peer_keeps_its_connections_unless_it_calls_every_member(round_of, adversary, keeps, tmp_path, monkeypatch):
+    """Each peer notes whether it still has a connection to the learner when it has the receipt for its report."""
+    connections = "__import__('psutil').Process().net_connections('tcp')"
+    learner = "__import__('p2p_labeldp').runtime.processes.process_table.inherited().learner"
+    is_open = f"{learner} in [found.raddr for found in {connections}]"
+    note = f"__import__('pathlib').Path({str(tmp_path)!r}, str(event.peer)).write_text(str({is_open}))"
+    write_faults(tmp_path, dict.fromkeys(range(5), note), event="Ended")
+    monkeypatch.syspath_prepend(tmp_path)
+    launcher.play(with_simulated_clock(round_of(seed=1, sizes=(5,), **EARLY | {"quorum": 5, "adversary": adversary})))
+    assert [(tmp_path / str(peer)).read_text() for peer in range(5)] == [str(keeps)] * 5
 
 
 @pytest.mark.slow
