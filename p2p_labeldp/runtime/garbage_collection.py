@@ -21,3 +21,27 @@ def rare_collections(young_objects: int = YOUNG_OBJECTS) -> Iterator[None]:
         yield
     finally:
         gc.set_threshold(*usual)
+
+
+@contextmanager
+def no_collections() -> Iterator[None]:
+    """Switches the garbage collector off inside the block. Reference counting still frees all but cycles."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
+
+
+@contextmanager
+def no_further_collections() -> Iterator[None]:
+    """Like ``no_collections``, for the last work of a command. Its objects then count as old, so none follows it."""
+    with no_collections():
+        try:
+            yield
+        finally:
+            if not gc.get_freeze_count():  # otherwise the program has frozen objects, which must stay so
+                gc.freeze()
+                gc.unfreeze()  # moves all to the oldest generation, without visiting them

@@ -25,6 +25,7 @@ from p2p_labeldp.protocol.peer.settings import PeerSettings
 from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, Rostered, SignedRoster
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.garbage_collection import no_collections
 from p2p_labeldp.runtime.sockets.http.rate_limit import Limiter, Rate
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
@@ -146,7 +147,7 @@ def measure_load(peers, *, missing=0, scale=1.0):
 @pytest.mark.full_depth
 def test_ten_thousand_polling_peers_finish():
     """If the reply to an older poll started the long pause, a refused newer poll would not be repeated in time."""
-    with virtual._without_garbage_collection():
+    with no_collections():
         load = measure_load(10_000)
     assert load.reports == 10_000
     assert load.refused_requests > 0  # the limit was reached
