@@ -116,6 +116,12 @@ def test_the_population_engine_loads_no_network_library(program, tmp_path, monke
     assert not loaded_by(program) & {"aiohttp", "networkx"}
 
 
+def test_a_real_learner_draws_no_graph_of_its_peers():
+    settings = "load('breast-cancer', ['topology.kind=random_regular'])"
+    program = "from p2p_labeldp import load; import p2p_labeldp.experiment.real_round.public_round as public"
+    assert "networkx" not in loaded_by(f"{program}; public.prepare_deployed({settings})")
+
+
 def test_a_round_of_labels_loads_no_optional_part():
     loaded = loaded_by("from p2p_labeldp import load, run; run(load('iris'), engine='virtual', seed=0)")
     assert not loaded & {f".{part}" for part in (*OPTIONAL, "reports")}
