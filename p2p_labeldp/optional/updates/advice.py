@@ -226,19 +226,25 @@ class _Trial:
         folds = self._rng.permutation(len(self._rows)) % _FOLDS
         scores = np.zeros_like(self._targets)
         for fold in range(_FOLDS):
-            rows = self._rows[folds != fold]
-            targets = self._targets[folds != fold]
-            weights = np.zeros((rows.shape[1], targets.shape[1]))
-            lengths = np.linalg.norm(rows, axis=1)
+            # Each row of the table is a column here, because NumPy sums over a few long rows several times as fast.
+            rows = np.ascontiguousarray(self._rows[folds != fold].T)
+            targets = np.ascontiguousarray(self._targets[folds != fold].T)
+            weights = np.zeros((len(rows), len(targets)))
+            lengths = np.linalg.norm(rows, axis=0) / settings.max_radius
             for factor, noise in rounds:
-                logits = rows @ weights
-                residuals = (expit(logits) if targets.shape[1] == 1 else softmax(logits, axis=1)) - targets
-                excess = np.maximum(1.0, np.linalg.norm(residuals, axis=1) * lengths / settings.max_radius)
-                gradient = rows.T @ (residuals / excess[:, None]) / max(1, len(rows))
+                residuals = _probabilities(weights.T @ rows) - targets
+                residuals /= np.maximum(1.0, np.sqrt(np.einsum("ij,ij->j", residuals, residuals)) * lengths)
+                gradient = rows @ residuals.T / max(1, rows.shape[1])
                 weights -= settings.learning_rate * (
                     factor * gradient + noise * self._rng.standard_normal(weights.shape)
                 )
-            if targets.shape[1] == 1:
+            if len(targets) == 1:
                 weights[-1] = 0.0  # the intercept changes no rank within a fold, but would between folds
             scores[folds == fold] = self._rows[folds == fold] @ weights
         return np.asarray(scores)
+
+
+def _probabilities(logits: Floats) -> Floats:
+    """Returns the probabilities for logits with one row for each class, or with a single row for two classes."""
+    probabilities: Floats = expit(logits) if len(logits) == 1 else softmax(logits, axis=0)
+    return probabilities
