@@ -18,7 +18,9 @@ PEER_BYTES = 12_300_000
 SHARED_BYTES = 300_000_000  # launcher, learner and zygote with all they import: 205 MB for 80 peers
 PEER_PROCESSES = 1  # its only thread
 SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their libraries
-PEER_DESCRIPTORS = 32  # open files of a peer process: its listener, event loop, log and a few connections
+# Open files of a peer process: its listener, event loop, log and a few connections. It keeps more connections open only
+# if its limit is far higher.
+PEER_DESCRIPTORS = 32
 SHARED_DESCRIPTORS = 64  # open files of the learner, besides one connection for each peer
 SPAWNED_THREADS = 4  # the main one, and those for orders, CPU time and looking up addresses
 SHARING_PEER_BYTES = 1_000_000  # an estimate for a peer in a process that it shares

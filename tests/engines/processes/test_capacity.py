@@ -14,6 +14,8 @@ from p2p_labeldp.events import Held
 from p2p_labeldp.runtime.processes import SPAWNED_BYTES
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
+FEW_DESCRIPTORS = 256
+
 
 def fits(**limits):
     return capacity.of(MachineLimits(**{**PLENTY, **limits}))
@@ -61,9 +63,14 @@ def test_fewer_cores_give_longer_rounds_but_not_fewer_peers():
 @pytest.mark.slow
 @pytest.mark.processes
 @needs("forked peers")
-def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
+@pytest.mark.parametrize("has_few_descriptors", [False, True])
+def test_a_real_round_needs_the_resources_that_were_estimated(round_of, has_few_descriptors, tmp_path, monkeypatch):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by
-    less than half, and never too high."""
+    less than half, and never too high. With plenty of descriptors, peers keep their connections."""
+    if has_few_descriptors:
+        limit = f"import resource; resource.setrlimit(resource.RLIMIT_NOFILE, ({FEW_DESCRIPTORS}, {FEW_DESCRIPTORS}))"
+        (tmp_path / "sitecustomize.py").write_text(limit)
+        monkeypatch.syspath_prepend(tmp_path)
     local = with_simulated_clock(round_of(seed=1, sizes=SIZES, **EARLY))
     holding, seen = [], {}
 
@@ -80,7 +87,7 @@ def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
     assert (len(peers), len(shared)) == (len(local), 2)
     for found in peers:
         assert capacity.PEER_BYTES / 2 < found["memory"] <= capacity.PEER_BYTES
-        assert found["descriptors"] <= capacity.PEER_DESCRIPTORS
+        assert found["descriptors"] <= (capacity.PEER_DESCRIPTORS if has_few_descriptors else FEW_DESCRIPTORS)
         assert found["threads"] == capacity.PEER_PROCESSES
     assert sum(found["threads"] for found in shared) <= capacity.SHARED_PROCESSES
     assert sum(found["memory"] for found in shared) <= capacity.SHARED_BYTES
