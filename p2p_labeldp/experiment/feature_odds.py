@@ -38,8 +38,8 @@ def of_round(
         return None
     is_first = is_absence(classes[1]) and not is_absence(classes[0])
     label = classes[0 if is_first else 1]
-    if not len(noisy.labels):
-        return Effects(label=label, reason="there were no reports")
+    if not noisy.features.size:
+        return Effects(label=label, reason="no features were reported")
     if counts is None:
         return Effects(label=label, reason="this mechanism has no estimate of them")
     if (width := noisy.features.shape[1]) > MOST_FEATURES:

@@ -26,7 +26,8 @@ MECHANISMS = (kinds.RESAMPLING, masked_counts.KIND.key)
 """Those whose output depends only on how many members of each cluster have each class."""
 _MIN_ROWS_PER_CLUSTER = 5  # fewer rows miss most of the mixed columns; see `benchmarks/mixed_features.py sample`
 _INVENTED_PEOPLE = 4000
-_NAMES_WIDTH = 28  # so that the usual note has two rows of 80 columns
+_NAMES_WIDTH = 36
+_NAMES_AND_REMEDY = 87  # characters, so that the usual note has two rows of 80 columns
 _MORE_ROWS = "give more rows like the peers' own, and leave out other columns"
 _OTHER_GROUPS = "choose groups in which these values are alike"
 
@@ -133,5 +134,6 @@ def log(note: str) -> None:
 def _note(names: Sequence[str], remedy: str, *, is_known: bool) -> str:
     if not names:
         return ""
-    problem = f"the clusters {'mix' if is_known else 'may mix'} {separation.listed(names, _NAMES_WIDTH)}"
+    width = min(_NAMES_WIDTH, _NAMES_AND_REMEDY - len(remedy)) if is_known else _NAMES_WIDTH
+    problem = f"the clusters {'mix' if is_known else 'may mix'} {separation.listed(names, width)}"
     return f"{problem}, so {'their' if names[1:] else 'its'} effect can be lost; " + remedy

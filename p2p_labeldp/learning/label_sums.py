@@ -37,7 +37,7 @@ class LabelSums:
     """What a mechanism released about the labels of the second class.
 
     Args:
-        weights: W, shape (T, n). A sparse matrix marks disjoint groups of rows.
+        weights: W, shape (T, n). A sparse matrix, from ``_members``, marks disjoint groups of rows.
         totals: Unbiased estimates of W y, shape (T,). A negative one stays negative: cutting it would inflate risks.
         variance: Variance of the noise of each total, apart from that of resampling.
         flips: Flip probability of each group, if its members report each other's labels.
@@ -153,7 +153,7 @@ class LabelSums:
             noise = noise + 2 * (1 - reporting) * np.maximum(within, 0.0)
         labels = self.weights @ spread
         if not isinstance(self.weights, np.ndarray):
-            slopes = (self.weights @ sparse.diags_array(spread)) @ terms
+            slopes = sparse.csc_array((spread, self.weights.indices, self.weights.indptr)) @ terms
             return np.column_stack([labels, slopes]), sparse.diags_array(1 / (labels + noise))
         slopes = np.zeros((len(noise), terms.shape[1]))
         covariance = np.diag(noise)
@@ -189,4 +189,5 @@ def directions(terms: Floats, variance: float) -> Floats:
 
 
 def _members(groups: Integers) -> Any:
-    return sparse.csr_array((np.ones(len(groups)), (groups, np.arange(len(groups)))))
+    """Stores the matrix by columns, so that a product reads the rows of a large table in their order."""
+    return sparse.csc_array((np.ones(len(groups)), groups, np.arange(len(groups) + 1)))

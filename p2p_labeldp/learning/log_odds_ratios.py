@@ -53,12 +53,12 @@ class Obstacle(StrEnum):
     """Why a coefficient is not stated."""
 
     CONSTANT = "it does not vary"
-    COLLINEAR = "it follows from other features"
+    COLLINEAR = "it follows from others"
     FEW_CLUSTERS = "too few clusters"
     MIXED = "the clusters mix it"
     UNCERTAIN = "too uncertain"
-    ONE_CLASS = "a class is too rare at some of its values"
-    UNSETTLED = "too few reports for so many features"
+    ONE_CLASS = "a class is too rare"
+    UNSETTLED = "too few reports"
 
 
 class LogOddsRatio(NamedTuple):
@@ -78,10 +78,7 @@ class _Linearised:
     slopes: Floats
     residuals: Floats
     information: Floats
-
-    @property
-    def score(self) -> Floats:
-        return self.slopes.T @ self.residuals - _RIDGE * self.coefficients
+    score: Floats
 
 
 def estimate(sums: LabelSums, terms: Floats, reporting: Floats) -> list[LogOddsRatio | Obstacle]:
@@ -93,8 +90,10 @@ def estimate(sums: LabelSums, terms: Floats, reporting: Floats) -> list[LogOddsR
         reporting: For each group, the share of the members behind its total that have a row.
     """
     sizes = sums.weights.sum(axis=1)
-    means = (sums.weights @ terms) / sizes[:, None]
-    total, between = terms.T @ terms, means.T @ (means * sizes[:, None])
+    total = between = terms.T @ terms
+    if len(sizes) < len(terms):
+        scaled_means = (sums.weights @ terms) / np.sqrt(sizes)[:, None]
+        between = scaled_means.T @ scaled_means
     separations, obstacles = _before_any_label(total, between, len(sizes))
     if all(obstacles):
         return list(filter(None, obstacles))
@@ -149,13 +148,15 @@ def _linearised(sums: LabelSums, terms: Floats, reporting: Floats, coefficients:
     slopes, precision = sums.slopes_and_precision(terms, risks, reporting)
     deviations = precision.diagonal() ** -0.5
     slopes /= deviations[:, None]
+    residuals = (sums.totals - sums.weights @ risks) / deviations
     return _Linearised(
         coefficients=coefficients,
         risks=risks,
         deviations=deviations,
         slopes=slopes,
-        residuals=(sums.totals - sums.weights @ risks) / deviations,
+        residuals=residuals,
         information=slopes.T @ slopes + _RIDGE * np.eye(len(coefficients)),
+        score=residuals @ slopes - _RIDGE * coefficients,
     )
 
 
@@ -224,7 +225,8 @@ def _squared_drift(sums: LabelSums, fitted: _Linearised, influences: Floats) -> 
     ratios = fitted.deviations**2 / (expected * (1 - expected / sums.weights.sum(axis=1)) + _TINY)
     weighted = fitted.slopes * ratios[:, None]
     information = weighted.T @ fitted.slopes + _RIDGE * np.eye(influences.shape[1])
-    differences = weighted @ np.linalg.inv(information) - influences
+    differences = weighted @ np.linalg.inv(information)
+    differences -= influences
     return np.maximum((fitted.residuals @ differences) ** 2 - np.einsum("ij,ij->j", differences, differences), 0.0)
 
 
@@ -237,7 +239,7 @@ def _for_unknown_members(
     in a regressor, this pulls the coefficients towards 0, by up to the share of the missing rows. The covariances
     within the groups show the size of that error, and so it can be subtracted (Fuller, Measurement Error Models).
     """
-    group_of_row = sums.weights.tocsc().indices
+    group_of_row = sums.weights.indices
     sizes = sums.weights.sum(axis=1)
     factors = spare_share * (1 - reporting) * sizes / np.maximum(sizes - 1, 1)
     roots = np.sqrt(factors) / fitted.deviations
@@ -258,9 +260,9 @@ def _for_unknown_members(
 
 def _information_left(fitted: _Linearised, between: Floats) -> Floats:
     """Compares each term's information, apart from the flips, with what it would be if all risks were equal."""
-    slopes = fitted.slopes * fitted.deviations[:, None]
-    weighted = slopes / np.sqrt(slopes[:, :1])  # the slope by the intercept is the sum of p (1 - p)
-    even = between * slopes[:, 0].sum() / len(fitted.risks)
+    spreads = fitted.slopes[:, 0] * fitted.deviations  # the slope by the intercept is the sum of p (1 - p)
+    weighted = fitted.slopes * (fitted.deviations / np.sqrt(spreads))[:, None]
+    even = between * spreads.sum() / len(fitted.risks)
     at_fit, at_equal_risks = (
         np.diag(np.linalg.inv(one + _RIDGE * np.eye(len(one)))) for one in (weighted.T @ weighted, even)
     )

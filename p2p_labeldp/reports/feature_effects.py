@@ -75,7 +75,7 @@ def answer(result: Result) -> list[str]:
         if names
     ]
     claim = f"The odds of {_quoted(effects)} {', and '.join(directions)}." if directions else "No effect is clear."
-    reasons = []
+    reasons = ["“Effect of each feature” below has the odds ratios."]
     if unclear := len(known) - len(higher) - len(lower):
         reasons.append(f"For {counted(unclear, 'feature')}, the interval allows both directions.")
     if unknown := len(effects.features) - len(known):

@@ -26,6 +26,7 @@ MOST_FEATURES = 100
 """Most features that are fitted together, because the time grows with their square. A wider table has no effects, and
 its columns are compared only with their neighbours."""
 _RIDGE = 1e-9  # the categories of a column add up to a constant
+_LEAST_SQUARES = 1e-200  # so that no weight overflows
 _LEAST_REMAINDER = 1e-6  # of a column's variance
 _CELLS_PER_BLOCK = 2**16  # so that a large table is never copied as a whole
 
@@ -97,7 +98,7 @@ def _remainders(total: Floats, columns: Sequence[ColumnReading]) -> dict[str, Fl
     because no choice of clusters would separate it from them.
     """
     squares = np.diag(total)
-    varies = squares > 0
+    varies = squares > _LEAST_SQUARES
     lengths = np.sqrt(np.where(varies, squares, 1.0))
     correlations = total / np.outer(lengths, lengths)
     found = {}

@@ -1,6 +1,7 @@
 """The effects of a result, on each route. A fixed seed's interval misses with a chance of 5 %, so the tests allow twice
 its width, which is missed less than once in 10,000."""
 
+import asyncio
 import json
 import pickle
 from pathlib import Path
@@ -8,9 +9,9 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-from scipy.special import expit
+from scipy.special import expit, logit
 
-from p2p_labeldp import simulate
+from p2p_labeldp import open_round, simulate, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
 from p2p_labeldp.experiment import feature_odds, mixed_columns
@@ -109,8 +110,11 @@ def test_each_kind_of_column_says_what_it_compares():
     ]
 
 
-@pytest.mark.parametrize(("width", "reason"), [(100, ""), (101, "there are 101 features, and the limit is 100")])
-def test_a_wide_table_says_why_it_has_none(width, reason):
+@pytest.mark.parametrize(
+    ("width", "reason"),
+    [(0, "no features were reported"), (100, ""), (101, "there are 101 features, and the limit is 100")],
+)
+def test_a_table_with_too_many_features_or_none_says_why_it_has_no_effects(width, reason):
     features = np.random.default_rng(0).normal(size=(4000, width))
     effects = of_true_labels(features, Y.to_numpy(), mixed_columns.plain_columns(None, width))
     assert (effects.reason, len(effects.features)) == (reason, 0 if reason else width)
@@ -142,3 +146,29 @@ def test_the_command_the_function_a_pickle_and_the_page_have_the_same(tmp_path, 
     assert "The odds of &#39;1&#39; rise with &#39;&lt;b&gt;age&#39; and &#39;ward=c&#39;." in page
     assert "<b>age" not in page
     assert (page.count("associations"), printed.count("associations")) == (1, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning", "ignore:anyone can join")
+def test_a_real_learner_has_the_odds_ratio_of_its_two_clusters(tmp_path):
+    """A real round has no seed. Less than once in 1,000, a cluster reports so few of a class that nothing is stated."""
+    rows = [[place % 2] for place in range(80)]
+    common = {"classes": [0, 1], "listen": "127.0.0.1:0"}
+
+    async def played():
+        async with open_round(rows, epsilon=2.0, peers=80, clusters=2, **common) as learner:
+            peers = [
+                take_part(
+                    row, place // 40, learner=learner.address, key=tmp_path / f"{place}.key", max_epsilon=2, **common
+                )
+                for place, row in enumerate(rows)
+            ]
+            await asyncio.gather(*peers)
+            return await learner.result()
+
+    done = asyncio.run(played())
+    flip = done.result.clusters[0].flip_probability
+    reported = np.array([done.noisy.labels[done.noisy.features[:, 0] == value].mean() for value in (0, 1)])
+    [expected] = np.diff(logit((reported - flip) / (1 - 2 * flip)))
+    [effect] = done.result.effects.features
+    assert np.log(effect.odds_ratio) == pytest.approx(expected, abs=0.02)

@@ -11,7 +11,7 @@ import pytest
 from p2p_labeldp import open_round, release_labels, simulate
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines import population
-from p2p_labeldp.experiment import mixed_columns, run_round
+from p2p_labeldp.experiment import finer_clusters, mixed_columns, run_round
 from p2p_labeldp.experiment.real_round import deployed_learner
 
 _RNG = np.random.default_rng(0)
@@ -116,6 +116,36 @@ def test_the_result_and_its_page_say_it_again(capsys, options):
     assert "<b>alone" not in page
 
 
+def related_columns(rows=2400):
+    rng = np.random.default_rng(0)
+    age = rng.normal(55, 13, rows)
+    others = {name: rng.normal(size=rows) for name in "abcd"}
+    return pd.DataFrame({"age": age, "menopause": age + rng.normal(0, 5, rows) > 51, **others}), np.arange(rows) % 2
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("function", [simulate, release_labels])
+def test_related_columns_are_named_with_a_size_that_is_not_advised_twice(caplog, function):
+    function(*related_columns(), seed=0)
+    assert "mix 'age' and 'menopause'" in caplog.text
+    assert "try fewer columns, cluster_size=30 or mechanism='uniform_rr'" in caplog.text
+    caplog.clear()
+    function(*related_columns(), cluster_size=30, seed=0)
+    assert "cluster_size" not in caplog.text
+
+
+@pytest.mark.medium
+def test_the_advised_size_raises_the_separation():
+    usual, advised = (simulate(*related_columns(), cluster_size=size, seed=0).result for size in (None, 30))
+    assert advised.separation["menopause"] > 1.25 * usual.separation["menopause"]
+
+
+def test_a_size_that_would_not_help_is_not_advised():
+    rows = np.random.default_rng(0).normal(size=(1200, 60))
+    note = mixed_columns.of_rows(rows, np.arange(1200) % 10, mixed_columns.plain_columns(None, 60), size=30)
+    assert note.endswith("try fewer columns or more peers")
+
+
 def test_the_figures_depend_on_no_label():
     for labels in (Y, Y[::-1]):
         assert simulate(X, labels, clusters=2, test_size=0).result.separation == {"age": 1.0, "alone": 0.0}
@@ -138,8 +168,10 @@ def test_a_few_invented_rows_are_judged_by_the_people_who_could_come(capsys, row
 
 
 @pytest.mark.parametrize("name", ["q", "How often\x1b[2J do you\nmeet friends? " * 9])
-def test_the_note_of_a_wide_table_has_two_printable_rows(name):
+def test_the_note_of_a_wide_table_has_two_printable_rows(monkeypatch, name):
+    monkeypatch.setattr(finer_clusters, "would_help", lambda *_: True)
     columns = mixed_columns.plain_columns([f"{place} {name}" for place in range(2000)], 2000)
-    note = mixed_columns.of_rows(np.tile([[0.0], [1.0]], (2, 2000)), np.array([0, 0, 1, 1]), columns)
+    rows = np.tile([[0.0], [1.0]], (2, 2000))
+    note = mixed_columns.of_rows(rows, np.array([0, 0, 1, 1]), columns, size=30, is_simulated=True)
     assert note.isprintable()
     assert len(textwrap.wrap(f"note: {note}", 80, subsequent_indent="  ")) == 2
