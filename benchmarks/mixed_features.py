@@ -67,12 +67,14 @@ def learned_risks(prepared: PreparedRun, true_risks: Floats, seed: int) -> Float
     return training.scores(model, split.train_features)
 
 
-def shown_part(prepared: PreparedRun, values: Floats, seed: int) -> float:
-    """Returns the part of an effect of one column that the model shows. ``values`` has the column's features."""
+def shown_part(prepared: PreparedRun, places: slice, seed: int) -> float:
+    """Returns the part of the effect of the column at these places that the model shows, given the other columns."""
+    features = prepared.split.train_features
+    values, others = features[:, places], np.delete(features, places, axis=1)
     score = values @ np.random.default_rng(seed).permutation(np.arange(1.0, values.shape[1] + 1))
     true_risks = np.clip(0.3 + 0.1 * (score - score.mean()) / score.std(), 0.02, 0.9)
-    covariance = np.cov(true_risks, learned_risks(prepared, true_risks, seed))
-    return float(covariance[0, 1] / covariance[0, 0])
+    design = np.column_stack([true_risks, np.ones(len(others)), others])
+    return float(np.linalg.lstsq(design, learned_risks(prepared, true_risks, seed))[0][0])
 
 
 def measure_columns(directory: Path, trials: int) -> Iterator[tuple[str, float, float]]:
@@ -89,7 +91,7 @@ def measure_columns(directory: Path, trials: int) -> Iterator[tuple[str, float, 
         )
         places = {column.name: places for column, places in separation.with_places(columns)}
         for name, share in by_column.items():
-            parts = [shown_part(prepared, features[:, places[name]], seed) for seed in range(trials)]
+            parts = [shown_part(prepared, places[name], seed) for seed in range(trials)]
             yield table, share, float(np.mean(parts))
 
 
