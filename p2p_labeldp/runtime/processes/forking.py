@@ -43,15 +43,18 @@ if sys.platform == "win32":
 NICENESS = 5  # of peers, so that the zygote and the learner still get CPU time
 
 
-def fork_batches(run: Callable[[Callable[[], bytes]], NoReturn], prepare: Callable[[bytes], None] | None) -> int:
+def fork_batches(
+    run: Callable[[Callable[[], bytes]], NoReturn], warm: Callable[[], None], prepare: Callable[[bytes], None] | None
+) -> int:
     """Forks the learner, then a child for each batch of peers that the launcher sends, and waits for all to exit.
 
-    Each child with peers calls ``run`` with a function that returns its batch. ``prepare`` gets the launcher's
-    data for all of them, if there are any.
+    Each child with peers calls ``run`` with a function that returns its batch. ``warm`` and ``prepare`` are those
+    of ``peer_process.serve``.
     """
     batches_fd = int(sys.argv[3])
-    learner = import_module(f"p2p_labeldp.{sys.argv[5]}")  # first, because the table is written only with the round
-    table = process_table.inherited()
+    learner = import_module(f"p2p_labeldp.{sys.argv[5]}")
+    warm()  # after all imports, because an import empties some of the caches that this fills
+    table = process_table.inherited()  # waits for the round
     assert table is not None
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     parent_pid = os.getpid()

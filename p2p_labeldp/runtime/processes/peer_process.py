@@ -48,8 +48,7 @@ def serve(warm: Callable[[], None], run_batch: RunBatch, prepare: Callable[[byte
     if sys.platform != "win32" and not orders.is_spawned():
         from p2p_labeldp.runtime.processes import forking
 
-        warm()
-        return forking.fork_batches(run, prepare)
+        return forking.fork_batches(run, warm, prepare)
     table = process_table.inherited()
     assert table is not None
     table.own = int(sys.argv[3])
