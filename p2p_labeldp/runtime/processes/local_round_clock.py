@@ -41,6 +41,8 @@ MAX_UNRESPONSIVE_SECONDS = 600.0
 _ASK_SECONDS = 1.0  # without progress, until the launcher wakes all processes
 _POLL_SECONDS = 0.002  # between two polls of the table
 _POLL_SECONDS_PER_PEER = 1e-6  # many peers need long for a step
+_POLL_SECONDS_PER_BUSY_PROCESS = 2e-4 / (os.process_cpu_count() or 1)  # far less than it needs to finish
+_MAX_POLL_SECONDS = 0.02  # however many are busy, so that the pipe of events does not fill
 _CHECK_SECONDS = 0.1  # between searches for dead and hung processes; a longer gap between two polls counts as this long
 _STEPS_PER_PERIOD = 10
 _MAX_STEP_SECONDS = 0.1
@@ -121,10 +123,9 @@ class Timekeeper:
         partial_lines = dict.fromkeys((fd, *more), b"")
         previous_poll = time.monotonic()
         checked_at = 0.0
-        pause = max(_POLL_SECONDS, _POLL_SECONDS_PER_PEER * self._table.head[PEERS])
         with closing(pipes.Incoming(partial_lines)) as incoming:
             while True:
-                time.sleep(pause)  # if the launcher waited for the pipes instead, each event would have to wake it
+                time.sleep(self._pause())  # if it waited for the pipes instead, each event would have to wake it
                 for pipe in incoming.ready(0 if self._table.simulated else _CHECK_SECONDS):
                     data = os.read(pipe, _READ_BYTES)
                     if not data:
@@ -146,6 +147,12 @@ class Timekeeper:
                     self._run_timers()
                     if self._table.simulated:
                         self._check_progress()
+
+    def _pause(self) -> float:
+        """Returns the seconds until the next poll. While many processes are busy, the clock cannot move soon."""
+        busy = int(np.count_nonzero(self._rows[:, DUE] == BUSY)) if self._table.simulated else 0
+        for_busy = min(_POLL_SECONDS_PER_BUSY_PROCESS * busy, _MAX_POLL_SECONDS)
+        return max(_POLL_SECONDS, _POLL_SECONDS_PER_PEER * self._table.head[PEERS], for_busy)
 
     def _now(self) -> float:
         return self._table.head[NOW] if self._table.simulated else self._awake_seconds
