@@ -32,7 +32,7 @@ PROGRAMS = sorted(
 TESTED_HERE = {"algorithm.py", "compose.sh", "measure.py", "real_round.py", "simulate.py", "weekly_question.py"}
 TESTED_HERE |= {name for name in PROGRAMS if name.startswith("small_round/")}
 # These need pandas, and so have test files of their own.
-TESTED_HERE |= {"combine_rounds.py", "own_model.py", "ratings.py", "true_probabilities.py"}
+TESTED_HERE |= {"combine_rounds.py", "odds_ratios.py", "own_model.py", "ratings.py", "true_probabilities.py"}
 
 
 def run_example(name, directory):

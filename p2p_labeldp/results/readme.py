@@ -14,12 +14,14 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
 from p2p_labeldp.results import adversaries, feature_sums, masked_rounds, noisy_table, run_files
+from p2p_labeldp.results.effects import Effects
 from p2p_labeldp.results.result import NoisyReports, Result
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.wording import counted, shortened, with_joiners
 
 WIDTH = 80
 _NAME_WIDTH = 30
+_MOST_EFFECTS = 6
 _LIST_WIDTH = 110
 _RESULT = ("result.json", "the results, and the numbers of each cluster")
 _FILES = {
@@ -68,6 +70,8 @@ def text_of(
             **sections,
             "WHAT YOU CAN LEARN": _paragraphs(_analysis(result, len(noisy.labels), len(classes))),
         }
+        if result.effects is not None and result.effects.features:
+            sections["ODDS RATIOS"] = _odds_ratios(result.effects)
     else:
         opening += " Nobody has reported, so noisy.csv has only the names of its columns, and there is no model."
     sections["OTHER FILES"] = _entries([_RESULT, *(entry for entry in _FILES.items() if entry[0] in files)])
@@ -187,10 +191,38 @@ def _noise(result: Result, rows: int, num_classes: int) -> Iterator[str]:
     span = " to ".join(dict.fromkeys([f"{min(flips):.3g}", f"{max(flips):.3g}"]))
     yield f"A row shows a given class with the chance {_unbroken(chance)}, where p is {meaning_of_p}."
     yield f'In result.json, "clusters" has the "id" and the "flip_probability" f of each cluster, here {span}.'
+    if result.mechanism == uniform_rr.KIND.key:
+        yield "So let your model give p, and fit this chance to the labels."
+    else:
+        yield (
+            "So take p as the mean of your model's probabilities in a cluster, and fit this chance to the cluster's"
+            " share of labels. Its rows are not independent, so compute intervals from whole clusters."
+        )
     if (without_row := sum(result.pools) - rows) > 0:
-        yield f'"pools" has their members in the same order, including {without_row:,} without a row.'
+        yield f'"pools" counts the members of each cluster, including {without_row:,} without a row.'
     if result.conditions is not None and result.conditions.outside_proof:
         yield "Members that were hard to reach can count less."
+
+
+def _odds_ratios(effects: Effects) -> str:
+    """Returns the first of the stated effects, and says where all are."""
+    stated = [(one, one.odds_ratio, *one.interval) for one in effects.features if one.odds_ratio and one.interval]
+    where = (
+        f"This run can estimate {len(stated)} of {counted(len(effects.features), 'odds ratio')}. In result.json,"
+        ' "effects" has each one, or the reason why it is missing. A missing one can still be large.'
+    )
+    if not stated:
+        return _paragraph(where)
+    lines = [
+        _paragraph(
+            f"These odds ratios of the class {_quoted(effects.label)}, each given all other features, allow for the"
+            " noise. They are associations in a logistic model, with 95 % intervals."
+        )
+    ]
+    for one, ratio, low, high in stated[:_MOST_EFFECTS]:
+        step = f"per {one.unit:g} more" if one.compared_with is None else f"against {_quoted(one.compared_with)}"
+        lines.append(_paragraph(f"{_quoted(one.feature)} {step}: {ratio:#.3g} ({low:#.3g} to {high:#.3g})", first="  "))
+    return "\n".join([*lines, _paragraph(where)])
 
 
 def _quoted(name: str) -> str:

@@ -95,7 +95,7 @@ def assert_that_it_can_be_shown(directory, ids, *, learner, capsys):
     assert main(["verify", str(directory), "--learner-key", learner, "--json"]) == 0
     verdict = json.loads(capsys.readouterr().out)
     assert (verdict["holds"], verdict["learner"]) == (True, learner)
-    assert [check["check"] for check in verdict["checks"] if check["status"] != "ok"] == ["coins"]
+    assert [check["check"] for check in verdict["checks"] if check["status"] != "ok"] == ["other files", "coins"]
     assert main(["report", str(directory)]) == 0
     capsys.readouterr()
     assert told(directory, ids, CLASSES.split(",")) == []

@@ -85,6 +85,21 @@ def test_the_page_has_the_columns_the_guarantee_and_the_flips_of_its_run():
     assert "ORDINARY FIT IS BIASED" in words
 
 
+def test_the_page_has_the_first_odds_ratios_and_stays_one_with_every_part():
+    rng = np.random.default_rng(0)
+    table = patients(10_000).drop(columns="age")
+    for number in range(5):
+        table[f"{number} is a question with a very long name"] = rng.choice(["a long answer", "another"], len(table))
+    losses = "--adversary malicious --set conditions.leaving=0.05"
+    words, result = saved(f"{losses} --cluster-size 40 --keep 'several rows'", table)
+    stated = [one for one in result["effects"]["features"] if one["odds_ratio"]]
+    assert len(stated) > 6
+    assert f"can estimate {len(stated)} of 9 odds ratios" in words
+    low, high = stated[0]["interval"]
+    assert f"'dose' per 1 more: {stated[0]['odds_ratio']:#.3g} ({low:#.3g} to {high:#.3g})" in words
+    assert "of the class 'yes'" in words
+
+
 @pytest.mark.parametrize("classes", [("no", "yes"), ("a", "b", "c")])
 @pytest.mark.parametrize("mechanism", [key for key in kinds.table() if key != "none"])
 def test_every_mechanism_has_its_guarantee_and_only_flips_have_a_formula(mechanism, classes):

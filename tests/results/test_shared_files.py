@@ -33,7 +33,7 @@ from p2p_labeldp.experiment.real_round.learner_status import OperatorMessages
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.network import collector_host
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
-from p2p_labeldp.results import held_out_counts
+from p2p_labeldp.results import held_out_counts, readme
 from p2p_labeldp.results.run_directory import claimed
 
 pytestmark = pytest.mark.slow
@@ -253,6 +253,17 @@ def test_a_figure_from_the_labels_of_peers_would_show(monkeypatch):
     monkeypatch.setattr(judging, "judge", with_baseline)
     table, save = RUNS["two classes"]
     assert "result.json" in differing_files(table, with_two_changes, save)[0]
+
+
+def test_a_count_of_true_labels_in_the_readme_would_show(monkeypatch):
+    text_of = readme.text_of
+
+    def with_count(*arguments, **named):
+        return f"{text_of(*arguments, **named)}{Path('t.csv').read_text().count(',yes')} are ill\n"
+
+    monkeypatch.setattr(readme, "text_of", with_count)
+    table, save = RUNS["two classes"]
+    assert differing_files(table, with_all_changed, save)[0] == {"README.txt"}
 
 
 def test_the_order_of_the_lines_would_show(monkeypatch):
