@@ -23,6 +23,7 @@ OF_THE_LEARNER = (Opened, Exchanged, Surveyed, Signed, Listed, Pooled, Settled, 
 NAMELESS = ("README.txt", "config.json", "guarantee.json", "noisy.csv", "origins.json", "report.html", "result.json")
 MODEL = ("columns.json", "model.npz")
 SHARES = {"result.json": '"label": "{}",\n      "share":', "report.html": "<li>share of &#39;{}&#39;:"}
+CLASS_OF_EFFECTS = re.compile(rb'"effects": {\s+"label": "[^"]+"')  # it follows from the names of the classes
 REPEATED_SHARE = re.compile(rb"<p>(?:Peers&#39; share|Share) of &#39;[^&]+&#39;:")  # in the summary of the page
 
 
@@ -42,6 +43,7 @@ def told(directory, ids, classes):
     files["report.html"] = REPEATED_SHARE.sub(b"", files["report.html"], count=1)
     for name in classes:  # the page says once which number stands for each class
         files["README.txt"] = files["README.txt"].replace(f"= '{name}'".encode(), b"", 1)
+    files["result.json"] = CLASS_OF_EFFECTS.sub(b"", files["result.json"], count=1)
     for file, entry in SHARES.items():  # the shares list all classes too, each of them once
         entries = [entry.format(name).encode() for name in classes]
         if all(files[file].count(text) == 1 for text in entries):
