@@ -227,7 +227,8 @@ def _squared_drift(sums: LabelSums, fitted: _Linearised, influences: Floats) -> 
     information = weighted.T @ fitted.slopes + _RIDGE * np.eye(influences.shape[1])
     differences = weighted @ np.linalg.inv(information)
     differences -= influences
-    return np.maximum((fitted.residuals @ differences) ** 2 - np.einsum("ij,ij->j", differences, differences), 0.0)
+    by_chance = np.einsum("ij,ij->j", differences, differences)
+    return np.asarray(np.maximum((fitted.residuals @ differences) ** 2 - by_chance, 0.0))
 
 
 def _for_unknown_members(
