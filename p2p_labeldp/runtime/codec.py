@@ -40,6 +40,10 @@ class Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_field
     # A kind of message declares here how hosts must treat it. The underscores leave every usual name free for fields.
     _private: ClassVar[bool] = False  # its recipient is chosen in secret, so no log, event or count may show it
 
+    def _awaits_news(self, reply: Message) -> bool:
+        """Whether the sender would ask again after this reply, so that a host may hold the request instead."""
+        return False
+
 
 class Done(Message, frozen=True, tag="done"):
     """Confirms a request that needs no other reply."""

@@ -29,6 +29,7 @@ class Send(msgspec.Struct, frozen=True):
     Within ``timeout`` seconds, the host must call the state machine's ``answered`` or ``failed`` with ``send_id``.
     Unless it is ``counted``, the request and its reply must not appear in any count of traffic. If it is ``queued``,
     the host must call ``moved`` when the request leaves the queue, and its timeout begins only then (``outgoing``).
+    The recipient may keep the request open for ``hold`` seconds, until it has news (``Release``).
     """
 
     send_id: int
@@ -37,6 +38,18 @@ class Send(msgspec.Struct, frozen=True):
     timeout: float
     counted: bool = True
     queued: bool = False
+    hold: int = 0
 
 
-Effect = Persist | Observed | Send
+class Release(msgspec.Struct, frozen=True):
+    """If the host holds a request of the party ``to``, it must answer that now, with ``reply``.
+
+    A host holds a request if its sender allows that, and if the machine's reply has no news (``Message._awaits_news``).
+    The sender gets that first reply if its time runs out.
+    """
+
+    to: bytes
+    reply: Message
+
+
+Effect = Persist | Observed | Send | Release

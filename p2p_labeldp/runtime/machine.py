@@ -20,7 +20,7 @@ from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message, Refusal, encode
-from p2p_labeldp.runtime.effects import Effect, Observed, Persist, Send
+from p2p_labeldp.runtime.effects import Effect, Observed, Persist, Release, Send
 from p2p_labeldp.runtime.outgoing import Continuation as Continuation
 from p2p_labeldp.runtime.outgoing import Outgoing, Transit
 
@@ -35,6 +35,8 @@ class StateMachine(ABC):
     name: Name  # of the peer or learner, in events
     refusal_detail = ""  # what was wrong with the request that ``receive`` has just refused, for its sender and the log
     queue_quota = math.inf  # how many requests it may have queued; a host that applies backpressure sets it
+    allows_holding = True  # whether its requests can wait at their recipient; a host that cannot do that resets it
+    has_seen_loss = False  # whether a request has timed out; private ones do not count, as their recipient is secret
 
     def __init__(self) -> None:
         self._effects: list[Effect] = []
@@ -206,21 +208,27 @@ class StateMachine(ABC):
         now: float,
         until: float,
         longest: float = MAX_SECONDS_A_SEND,
+        *,
+        hold: int = 0,
     ) -> Outgoing:
         """Sends a request. ``then`` is called with the reply, or with None if there is none by about ``until``.
 
-        That time is later by as long as the request is queued.
+        That time is later by as long as the request is queued. The recipient may ``hold`` it for so many seconds.
         """
         send_id = self._next_send
         self._next_send += 1
         is_queued = self.queue_quota < math.inf
         transit = Transit.QUEUED if is_queued else Transit.SENT
-        request = Outgoing(to, message, then, made_at=now, transit=transit)
+        request = Outgoing(to, message, then, made_at=now, transit=transit, hold=hold)
         self._pending_requests[send_id] = request
         timeout = min(longest, max(until - now, MIN_SECONDS_A_SEND))
         counted = not self.hides(type(message))
-        self._effects.append(Send(send_id, to, message, timeout, counted, is_queued))
+        self._effects.append(Send(send_id, to, message, timeout, counted, is_queued, hold))
         return request
+
+    def release(self, to: bytes, reply: Message) -> None:
+        """Replaces the last reply to the party ``to``, if the host still holds that party's request."""
+        self._effects.append(Release(to, reply))
 
     def _handle_result(self, send_id: int, reply: Message | None, reason: str, now: float) -> None:
         try:
@@ -231,6 +239,8 @@ class StateMachine(ABC):
             self._restart_held_alarm(request, now)
         self.wake(now)  # after a pause of the process, a reply can be handled before an alarm that is due
         message = request.message
+        if reason == "timeout" and not message._private:
+            self.has_seen_loss = True
         if not self.hides(type(message)):
             self.observe(
                 Exchanged(
@@ -243,9 +253,9 @@ class StateMachine(ABC):
                     end=now if self.times_requests else UNSET,
                 )
             )
-        if reply is not None:
+        if reply is not None and not request.hold:
             self._note_reply_time(request.to, now - request.made_at)
         request.then(reply, reason, now)
 
     def _note_reply_time(self, sender: Address, seconds: float) -> None:  # noqa: B027  most state machines need nothing here
-        """Called with the time that each reply took, before the reply is handled."""
+        """Called with the time that a reply took, before the reply is handled, unless it may have been held."""

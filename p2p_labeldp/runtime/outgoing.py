@@ -42,6 +42,7 @@ class Outgoing:
 
     Args:
         then: Gets the result.
+        hold: Seconds for which the recipient may keep it open.
         on_move: Called with each new value of ``transit``, and ``now``.
     """
 
@@ -50,4 +51,5 @@ class Outgoing:
     then: Continuation
     made_at: float
     transit: Transit
+    hold: int = 0
     on_move: Callable[[Transit, float], None] | None = None

@@ -30,6 +30,9 @@ PATIENCE_SECONDS = 86_400  # of real parties by default, so that a person can re
 FIRST_PAUSE_SECONDS = 0.25
 PAUSE_SECONDS = 4.0
 """Shortest and longest interval between two calls or polls, apart from the idle backoff."""
+HOLD_SECONDS = 10
+"""Longest time for which a poll waits at the learner for news. A lost one is noticed only after that time, and its
+retries must still arrive within ``QUIET_SECONDS``."""
 MIN_POLLS_LEFT = 4
 """Polls that must fit into the time that is left, because a peer needs three replies after the pool is fixed."""
 POLLS_IN_AN_ABSENCE = 200

@@ -6,6 +6,7 @@ import socket
 import subprocess
 import time
 import urllib.request
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -16,6 +17,8 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.reports.dashboard import Dashboard, RoundSecrecy, serving
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
+from p2p_labeldp.runtime.sockets.http.conventions import MAX_HELD_REQUESTS
+from p2p_labeldp.runtime.sockets.http.server import Reply
 
 SETTINGS = Path(__file__).parents[2] / "configs/deploy"
 HOST = "127.0.0.1"
@@ -50,6 +53,34 @@ async def test_the_longest_signed_message_and_its_reply_pass(ports):
     await server.start(HOST, ports[1])
     async with HttpClient() as client:
         assert await client.post(keys.signing_key, Address(keys.peer_id, HOST, ports[0]), body, timeout=60) == body
+    await server.close()
+
+
+@pytest.mark.medium
+async def test_a_request_passes_while_the_learner_holds_as_many_as_it_may(ports):
+    keys = Keys(bytes(32))
+    all_are_held, has_passed = asyncio.Barrier(MAX_HELD_REQUESTS + 1), asyncio.Event()
+
+    async def hold(_seconds):
+        await all_are_held.wait()
+        await has_passed.wait()
+        return b"news"
+
+    def handle(_sender, _body):
+        reply = Reply(b"no news")
+        reply.hold = hold
+        return reply
+
+    server = HttpServer(keys.signing_key, handle)
+    await server.start(HOST, ports[1])
+    async with HttpClient() as client:
+        post = partial(client.post, to=Address(keys.peer_id, HOST, ports[0]), body=b"", timeout=120)
+        senders = [Keys(bytes([number]) * 32).signing_key for number in range(MAX_HELD_REQUESTS)]
+        held = asyncio.gather(*(post(sender, hold=10) for sender in senders))
+        await asyncio.wait_for(all_are_held.wait(), 120)
+        assert await post(keys.signing_key) == b"no news"
+        has_passed.set()
+        assert set(await held) == {b"news"}
     await server.close()
 
 

@@ -22,7 +22,7 @@ from msgspec.msgpack import encode
 from p2p_labeldp.events import Event, exported
 from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.codec import Message
-from p2p_labeldp.runtime.effects import Effect, Persist, Send
+from p2p_labeldp.runtime.effects import Effect, Persist, Release, Send
 from p2p_labeldp.runtime.virtual.faults import LinkFault, Links
 
 AnyMessage = Any  # of whichever protocol the parties speak
@@ -86,6 +86,7 @@ class _Process:
     asleep_until: float = 0.0
     waiting: list[Callable[[], None]] = field(default_factory=list)
     draining: bool = False
+    held: dict[bytes, _VirtualRequest] = field(default_factory=dict)  # by their senders
 
 
 class _VirtualRequest(Struct, eq=False):  # a dataclass takes several times as long to create
@@ -100,6 +101,7 @@ class _VirtualRequest(Struct, eq=False):  # a dataclass takes several times as l
     then: Callable[[Message | str], None] | None
     expires: float = math.inf
     counted: bool = True
+    hold: float = 0.0  # seconds for which the recipient may keep it open
     place: Address | None = None  # where the sender expects the recipient, if that matters
     certain: bool = False  # whether a result is scheduled by then
 
@@ -204,6 +206,8 @@ class VirtualNetwork:
         """Crashes the party's process. Messages on their way to it are lost."""
         if (process := self._processes.pop(party, None)) is not None:
             process.running = False
+            for request in process.held.values():  # their connections break
+                self._finish_in(self._links.latency(), request, "unreachable")
             if self._watcher is not None:
                 self._watcher.died(party)
 
@@ -291,6 +295,9 @@ class VirtualNetwork:
                     self._send(process, effect)
                 elif isinstance(effect, Send):
                     self.at(self.now + delay, self._send, process, effect)
+                elif isinstance(effect, Release):
+                    if (request := process.held.pop(effect.to, None)) is not None:
+                        self._answer(process, request, effect.reply, delay, self._links.latency())
                 else:
                     if process.store is not None and isinstance(effect, Persist):
                         process.store(effect.event)
@@ -371,7 +378,8 @@ class VirtualNetwork:
             return
         then = partial(self._result_arrives, process, send.send_id)
         expires = self.now + send.timeout
-        request = _VirtualRequest(process.address.peer_id, send.to.peer_id, send.message, then, expires, send.counted)
+        sender = process.address.peer_id
+        request = _VirtualRequest(sender, send.to.peer_id, send.message, then, expires, send.counted, send.hold)
         if not has_port(send.to.host):  # as on the real host, it fails without a message
             self.at(self.now, request.finish, "unreachable")
             return
@@ -435,13 +443,27 @@ class VirtualNetwork:
     def _handle_request(self, process: _Process, request: _VirtualRequest) -> None:
         if self._traced:
             self._trace.append((self.now, request.to, type(request.message)))
-        clock = self._clock(process)
         way_back = self._links.latency()
-        reply = process.machine.receive(request.message, request.sender, clock)
+        reply = process.machine.receive(request.message, request.sender, self._clock(process))
         delay = self._run_effects(process)
         if delay is None:
             self._finish_in(way_back, request, "unreachable")
-            return
+        elif request.hold and reply is not None and request.message._awaits_news(reply):
+            process.held[request.sender] = request
+            self.at(self.now + request.hold, self._when_unblocked, process, self._end_hold, request, reply, way_back)
+        else:
+            self._answer(process, request, reply, delay, way_back)
+
+    def _end_hold(self, process: _Process, request: _VirtualRequest, reply: Message, way_back: float) -> None:
+        if process.held.get(request.sender) is request:
+            del process.held[request.sender]
+            self._answer(process, request, reply, 0.0, way_back)
+
+    def _answer(
+        self, process: _Process, request: _VirtualRequest, reply: Message | None, delay: float, way_back: float
+    ) -> None:
+        """Sends a reply when the disk has had its ``delay``."""
+        clock = self._clock(process)
         if request.to in self.tampers:
             reply = self.tampers[request.to](request.message, request.sender, reply)
         if reply is None:

@@ -6,7 +6,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Answered, Ended, Flipped, Rejected
 from p2p_labeldp.protocol.messages import TOPIC, Call, Digest, Message, Push
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.runtime.effects import Effect, Persist, Send
+from p2p_labeldp.runtime.effects import Effect, Observed, Persist, Send
 from support.rounds.round_setup import Ending
 
 OUTSIDER = Keys((99).to_bytes(32, "big")).peer_id  # peer 99 of the hand-driven round, which is in no roster
@@ -102,7 +102,7 @@ class Driver:
 
     def facts[E](self, kind: type[E]) -> list[E]:
         """Returns the events of this kind, whether they were stored or only published."""
-        events = [effect.event for effect in self.effects if not isinstance(effect, Send)]
+        events = [effect.event for effect in self.effects if isinstance(effect, Persist | Observed)]
         return [event for event in events if isinstance(event, kind)]
 
     def persisted[E](self, kind: type[E]) -> list[E]:

@@ -28,7 +28,7 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Checkpoint, ContributedAs
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import NOWHERE, Address
-from p2p_labeldp.runtime.effects import Effect, Send
+from p2p_labeldp.runtime.effects import Effect, Release, Send
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from p2p_labeldp.runtime.waiting import idle_backoff
 from support.rounds import hand_driven_updates as updates
@@ -158,7 +158,11 @@ class RestartedRound(ABC):
 
     def dies(self, party_id: bytes, effect: Effect) -> Moment | None:
         party = self._parties[party_id]
-        content = effect.message if isinstance(effect, Send) else effect.event
+        match effect:
+            case Send(message=content) | Release(reply=content):
+                pass
+            case _:
+                content = effect.event
         if isinstance(content, Ended | Away):
             self._later(party, 0.0, self._exit if isinstance(content, Ended) else self._end_visit)
         return "after" if self._reach_moment(party, f"{type(effect).__name__} {type(content).__name__}") else None

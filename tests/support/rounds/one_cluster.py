@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
-from p2p_labeldp.runtime.effects import Effect, Send
+from p2p_labeldp.runtime.effects import Effect, Release, Send
 from p2p_labeldp.runtime.virtual.faults import LEARNER as LEARNER_PLACE
 from p2p_labeldp.runtime.virtual.faults import LinkFault
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
@@ -116,11 +116,12 @@ class SeenMessage(NamedTuple):
 
 
 class SeenCount(NamedTuple):
-    """What a party's metrics show of one of its requests."""
+    """What a party's metrics show of one of its requests, and for how long its recipient may hold it."""
 
     at: float
     party: Party
     is_counted: bool
+    hold: int
 
 
 class SeenEvent(NamedTuple):
@@ -241,6 +242,8 @@ class Cluster(RecordedRound):
 
     def dies(self, peer_id: bytes, effect: Effect) -> Moment | None:
         party = self.numbers[peer_id]
+        if isinstance(effect, Release):  # ``replied`` sees it
+            return self.crash(party, effect)
         if _shows_clearance(effect):
             self._is_any_peer_cleared = True
         if not self._is_any_peer_cleared:
@@ -270,7 +273,7 @@ def _shows_clearance(effect: Effect) -> bool:
 
 def _visible_part(effect: Effect, party: Party, now: float) -> SeenCount | SeenEvent:
     if isinstance(effect, Send):
-        return SeenCount(now, party, effect.counted)
+        return SeenCount(now, party, effect.counted, effect.hold)
     event = effect.event
     length = len(stored_events.encode(event))
     return SeenEvent(now, party, type(event), is_write(effect), length, public_form(event))

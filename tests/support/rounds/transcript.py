@@ -2,8 +2,8 @@
 
 A line is either a request with its reply, or what one party stores at one moment. It begins with the second in which
 the request was answered or the event was stored; a request without a reply has the second in which it left. What the
-recipient stores before it replies stands in square brackets. A request that is repeated with the same result is counted
-on its first line.
+recipient stores before it replies stands in square brackets. A poll that the learner has held until it had news is
+marked as held. A request that is repeated with the same result is counted on its first line.
 
 Ciphertexts, signatures and ids are left out, and joining is summarised in one line. So are the events that say nothing
 new: that the learner has opened or closed the round, and that a peer has ended with its receipt.
@@ -16,7 +16,7 @@ from typing import Any
 from p2p_labeldp import events
 from p2p_labeldp.protocol import letters, messages, stored_events
 from p2p_labeldp.protocol.peer.checks.policy import Policy
-from p2p_labeldp.runtime.effects import Persist
+from p2p_labeldp.runtime.effects import Persist, Release
 from support.rounds.mail_round import MailRound
 from support.rounds.recorded_round import THE_LEARNER, Party, is_write
 
@@ -83,6 +83,7 @@ class TranscribedRound(MailRound):
 
     def __init__(self, size: int, without_port: int = 0, **arguments: Any) -> None:
         self._lines: list[Remark | Stored | Request] = []
+        self._released: dict[bytes, float] = {}  # when the learner last had news for each peer
         self._gossip_line: Remark | None = None
         self._gossip_requests = 0
         self._started: set[Party] = set()
@@ -111,6 +112,8 @@ class TranscribedRound(MailRound):
         moment = super().dies(peer_id, effect)
         if moment != "before" and is_write(effect) and not is_write(effect, OMITTED_EVENTS):
             self._note_write(party, effect)
+        if isinstance(effect, Release):
+            self._released[effect.to] = self.network.now
         if moment is not None:
             self._remark(f"{name_of(party)} crashes")
         return moment
@@ -143,7 +146,10 @@ class TranscribedRound(MailRound):
         for line in reversed(self._lines):
             if isinstance(line, Request) and line.reply is None and (line.sender, line.to, line.message) == wanted:
                 line.reply = self._describe(reply)
-                line.stored = self._take_writes_of(line.to)
+                if self._released.get(asker_id) == self.network.now:
+                    line.reply = f"held, then {line.reply}"
+                if self.network.now not in self._released.values():
+                    line.stored = self._take_writes_of(line.to)
                 line.at = self.network.now
                 self._lines.remove(line)
                 self._lines.append(line)

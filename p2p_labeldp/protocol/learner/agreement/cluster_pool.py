@@ -1,9 +1,10 @@
 """The learner's side of the agreement on one cluster's pool. ``protocol.pool`` explains why the members need it.
 
-Members poll the learner again and again. At first each poll says whom the member has reached, and the learner collects
-these reachable sets, or *reaches*. At some point it fixes the pool, stores it, and puts it into every reply. This
-module has what both threat models share. What a reach means, and when the pool is final, is in ``certified_pool`` for a
-malicious learner and in ``ready_pool`` for an honest-but-curious one. ``cluster_phase`` has the states.
+Members poll the learner. At first each poll says whom the member has reached, and the learner collects these reachable
+sets, or *reaches*. At some point it fixes the pool, stores it, and puts it into every reply, also to the polls that its
+host holds open. This module has what both threat models share. What a reach means, and when the pool is final, is in
+``certified_pool`` for a malicious learner and in ``ready_pool`` for an honest-but-curious one. ``cluster_phase`` has
+the states.
 
 The difficult part is when to fix the pool. That is easy if nothing better can come, for example when all members have
 reached each other. But suppose that 19 of 20 members have reached each other, and the last one is silent. It may have
@@ -106,6 +107,9 @@ class ClusterPool(ABC):
         self._awaited = 0  # are in the pool, or have polled since it was fixed
         self._finished = 0  # have reported, or have said that they abstain
         self._leavers = 0  # have said that they take no further part
+
+        # The members whose last reply had no news, each with the pause in it. The latest is last.
+        self._awaiting_news: dict[bytes, float] = {}
 
         # Signs of progress
         self._news_at = 0.0
@@ -240,17 +244,32 @@ class ClusterPool(ABC):
     def _store(self, event: Pooled | Certified | GaveUp) -> None:
         self._out.persist(event)  # before any member gets it, so that a restarted learner fixes no second pool
         self.recall(event)
+        for member in self._members_to_tell():
+            self._out.release(member, self._state_of_agreement(self._awaiting_news.pop(member)))
+
+    def _members_to_tell(self) -> list[bytes]:
+        """Returns the members whose held polls get the step of the agreement that was just stored."""
+        return list(self._awaiting_news)
+
+    def _state_of_agreement(self, pause: float) -> PoolReply | Refusal:
+        if self.phase.state is ClusterState.FAILED:
+            return Refusal("no_pool")
+        return PoolReply(pause, self._pool, self._certificate)
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
         """Takes the poll of a member, and returns as much of the agreement as there is."""
         if self.phase.state is ClusterState.FAILED:
-            return Refusal("no_pool")
+            return self._state_of_agreement(pause)
+        self._awaiting_news.pop(member, None)
         refusal = self._take_poll(poll, member, now)
         if refusal is not None:
             return refusal
         if self._pool and not self.done:
             self._awaited |= 1 << self._places[member]  # a member outside the pool also needs replies until it can end
-        return PoolReply(pause, self._pool, self._certificate)
+        reply = self._state_of_agreement(pause)
+        if poll._awaits_news(reply):
+            self._awaiting_news[member] = pause
+        return reply
 
     def _take_poll(self, poll: GetPool, member: bytes, now: float) -> Refusal | None:
         """Takes a member's reachable set, unless the pool is fixed. Returns a refusal if the poll is malformed."""

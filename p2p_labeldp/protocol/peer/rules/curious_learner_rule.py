@@ -5,9 +5,9 @@ The round needs few messages, but the peer has to wait for fixed times:
 1. The peer flips its label, selects a member, and stores both.
 2. When all members have their rosters, it sends a ``Call`` to that member, or to decoys if it selected itself
    (``curious_calls``).
-3. At the end of the exchange phase, it sends the learner a ``GetPool`` again and again. The peer calls too few members
-   to know who answers, and naming them would give away its selection. So this *poll* says only whether it is *ready*:
-   whether it had its roster in time and was not suspended, so that it could answer every call.
+3. At the end of the exchange phase, it sends the learner a ``GetPool`` until it has the pool. The peer calls too few
+   members to know who answers, and naming them would give away its selection. So this *poll* says only whether it is
+   *ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
 4. A reply brings the pool. This learner sends all members the same one, so it *clears* the peer without a vote.
 5. The peer sends the learner a ``Report``, which is empty if it abstains (``pool_rule``).
 
@@ -128,6 +128,10 @@ class CuriousLearnerRule(PoolRule):
     def _is_ready(self) -> bool:
         could_answer = self._was_in_time or self._has_claimed_to_be_ready or self.calls.calls_everyone
         return self.calls.has_begun and could_answer
+
+    def _is_waiting(self) -> bool:
+        """A single call does not count, because the poll must not show whether it was answered."""
+        return self.calls.complete if self.calls.calls_everyone else True
 
     def _make_poll(self) -> GetPool:
         """A ready peer claims to reach everyone, whether or not its single call was answered."""

@@ -2,8 +2,8 @@
 
 1. Select. The peer flips its label, selects a member, and stores both.
 2. Call. It sends a ``Call`` to every other member, in random order (``calls``), and answers their calls.
-3. Propose. Meanwhile it sends the learner a ``GetPool`` again and again. Each of these *polls* says whom the peer has
-   reached so far, until a reply brings the pool. The peer stores that set and its sealed label before it says so.
+3. Propose. When all have answered, or if that takes long, it sends the learner a ``GetPool``. This *poll* says whom the
+   peer has reached, and is repeated until a reply brings the pool. The peer first stores that set and its sealed label.
 4. Vote. The peer stores that pool and stops calling. Its next polls carry its signed vote for the pool, the
    *endorsement*, until a reply brings the quorum certificate. That makes the pool final, and so *clears* the peer.
    If the first pool comes with its certificate, the vote is never sent.
@@ -59,7 +59,13 @@ class MaliciousLearnerRule(PoolRule):
     # -- steps 3 and 4: poll for the pool, vote, and poll for the certificate --------------------------------------
 
     def _begin_polls(self, now: float) -> None:
-        self._polls.begin(now)
+        if self.calls.complete:  # after a restart
+            self._polls.begin(now)
+        else:
+            self._polls.begin_after_calls(now)
+
+    def _is_waiting(self) -> bool:
+        return self.calls.complete or self._accepted_pool is not None
 
     def _make_poll(self) -> GetPool:
         accepted = self._accepted_pool

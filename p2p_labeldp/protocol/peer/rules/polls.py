@@ -1,7 +1,12 @@
 """Schedules the polls with which a peer or a site asks the learner for the pool and its quorum certificate.
 
-Polls back off exponentially, so that a long wait costs few requests. The backoff is reset when the peer has something
-new for the learner. A learner with many waiting peers can ask for a longer interval.
+A peer that has nothing more to say lets the learner *hold* its poll: the reply then comes when there is news, so one
+poll is enough for each step. A lost poll looks like a held one until that time is over. So its retries are not held,
+and on a network that loses messages, a poll is held only if the learner has confirmed its content before.
+
+The learner may also reply at once. Polls therefore back off exponentially, so that a long wait costs few requests. The
+backoff is reset when the peer has something new for the learner. A learner with many waiting peers can ask for a longer
+interval.
 
 A poll without a reply is lost, or waits in the learner's queue. Retrying it in the second case would make the queue
 longer for everyone, until no report gets through. So both the poll interval and the retry timeout grow with the
@@ -38,11 +43,13 @@ class PollSchedule:
         deadlines: Those of the manifest.
         first_pause: The shortest interval, in seconds, with which the backoff begins.
         mail: That of the manifest, with which the interval can grow further (``waiting.long_backoff``).
+        has_grace_period: Whether the learner waits for a member whose poll is late.
     """
 
     deadlines: Deadlines
     first_pause: float = FIRST_PAUSE_SECONDS
     mail: float = 0.0
+    has_grace_period: bool = False
 
     @property
     def max_pause(self) -> float:
@@ -50,12 +57,26 @@ class PollSchedule:
         pause_that_fits = (self.deadlines.report - self.deadlines.closing) / waiting.MIN_POLLS_LEFT
         return max(self.first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
 
+    @property
+    def hold(self) -> int:
+        """Seconds for which the learner may hold a poll. With relaying, it has to see at once who is there."""
+        if self.mail:
+            return 0
+        return waiting.HOLD_SECONDS if self.has_grace_period else int(self.max_pause)
+
+    @property
+    def longest_silence(self) -> float:
+        """Seconds for which a peer need not poll while it calls. The learner waits twice as long in any case."""
+        exchange_seconds = self.deadlines.exchange - self.deadlines.join
+        return min(exchange_seconds, waiting.QUIET_SECONDS) / 2
+
 
 class Polls:
     """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
 
     It owns the backoff and the alarm ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
-    ``before_send`` gets each poll and ``now``, to store what the learner is about to be told.
+    ``before_send`` gets each poll and ``now``, to store what the learner is about to be told. ``is_waiting`` returns
+    whether the next poll will have nothing new until the learner has, so that it may be held.
     The attribute ``confirmed`` is the latest poll if the learner has replied to it, and otherwise None.
 
     In a round with a grace period, ``kinds`` returns the number of kinds of requests that the peer retries.
@@ -73,6 +94,7 @@ class Polls:
         request: Callable[[], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],
         before_send: Callable[[GetPool, float], None] = lambda _poll, _now: None,
+        is_waiting: Callable[[], bool] = lambda: False,
         kinds: Callable[[], int] = lambda: 0,
         on_return: Callable[[float], None] = lambda _now: None,
     ) -> None:
@@ -82,6 +104,7 @@ class Polls:
         self._request = request
         self._on_reply = on_reply
         self._before_send = before_send
+        self._is_waiting = is_waiting
         self._count_request_kinds = kinds
         self._on_return = on_return
 
@@ -95,6 +118,8 @@ class Polls:
         self._latest_poll: GetPool | None = None
         self.confirmed: GetPool | None = None
         self._stopped = False
+        self._silent_until = 0.0  # the latest time for the first poll, while that is put off
+        self._hold = 0  # of the latest poll
         self._progress_at = 0.0  # also moved by a reply that ends a gap
         self._news_at = 0.0  # not moved by that, or every lost poll would end the long backoff
         self._unanswered_since = math.inf  # when the first poll after the last reply was sent
@@ -105,6 +130,13 @@ class Polls:
         self._reset_backoff(now)
         self._reply_due = now
         self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
+
+    def begin_after_calls(self, now: float) -> None:
+        """Puts the first poll off while ``note_progress`` reports answers, because it would only compete with calls."""
+        self._pause = self._schedule.max_pause
+        self._silent_until = now + self._schedule.longest_silence
+        self.begin(now)
+        self._out.hasten_alarm(ALARM, self._silent_until)
 
     def poll_now(self, now: float) -> None:
         """Polls now, and resets the backoff."""
@@ -121,7 +153,9 @@ class Polls:
 
     def note_progress(self, now: float) -> None:
         """Resets the idle backoff, because the peer has an update that can wait for the next usual poll."""
-        if self._idle_pause(now, since=self._news_at):
+        if now < self._silent_until:
+            self._out.set_alarm(ALARM, min(now + self._schedule.max_pause, self._silent_until))
+        elif self._idle_pause(now, since=self._news_at):
             self._out.hasten_alarm(ALARM, now + max(self._schedule.max_pause, self._asked_pause))
         self._reset_backoff(now)
 
@@ -143,27 +177,41 @@ class Polls:
         grown_timeout = min(BACKOFF_FACTOR * self._retry_timeout, max(waiting.PAUSE_SECONDS, self._asked_pause))
         overdue_after = min(OVERDUE_FACTOR * self._reply_seconds(), WAIT_SECONDS)
         self._retry_timeout = max(MIN_RETRY_TIMEOUT_SECONDS, grown_timeout, overdue_after)
+        self._silent_until = 0.0
+        poll = self._request()
+        self._hold = self._schedule.hold if self._may_be_held(poll) else 0
         self._unanswered_since = min(self._unanswered_since, now)
         idle_pause = self._idle_pause(now, since=self._unanswered_since)
-        self._out.set_alarm(ALARM, now + max(self._retry_timeout, idle_pause), self._send)
-        poll = self._request()
+        self._out.set_alarm(ALARM, now + max(self._hold + self._retry_timeout, idle_pause), self._send)
         self._before_send(poll, now)
         self._latest_poll = poll
         self.confirmed = None
-        on_reply = partial(self._take_reply, poll)
-        outgoing = self._out.send(self._learner, poll, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+        on_reply = partial(self._take_reply, poll, now, self._hold)
+        until = now + WAIT_SECONDS
+        outgoing = self._out.send(self._learner, poll, on_reply, now, until, WAIT_SECONDS, hold=self._hold)
         self._out.hold_alarm(ALARM, outgoing)
 
-    def _take_reply(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
+    def _may_be_held(self, poll: GetPool) -> bool:
+        if not (self._out.allows_holding and self._is_waiting()):
+            return False
+        is_retry = poll == self._latest_poll
+        return poll == self.confirmed or not (is_retry or self._out.has_seen_loss)
+
+    def _take_reply(
+        self, poll: GetPool, sent_at: float, hold: int, reply: AnyMessage | None, _reason: str, now: float
+    ) -> None:
         if self._stopped:
             return
         if isinstance(reply, PoolReply):
             self._unanswered_since = math.inf
             self._notice_return(now)
-            self._schedule_next_poll(poll, reply, now)
+            self._schedule_next_poll(poll, reply, now, held=min(now - sent_at, hold))
             self._on_reply(reply, now)
         elif isinstance(reply, Refusal) and not reply.retry:
             self._on_reply(reply, now)
+        elif hold and poll is self._latest_poll:  # it has failed, so it is not being held
+            retry_at = sent_at + max(self._retry_timeout, self._idle_pause(now, since=self._unanswered_since))
+            self._out.hasten_alarm(ALARM, max(now, retry_at))
 
     def _notice_return(self, now: float) -> None:
         """Calls ``on_return`` if a reply ends a long gap. That matters only in a round with a grace period."""
@@ -172,15 +220,17 @@ class Polls:
             self._reply_due = now
             self._on_return(now)
 
-    def _schedule_next_poll(self, poll: GetPool, reply: PoolReply, now: float) -> None:
+    def _schedule_next_poll(self, poll: GetPool, reply: PoolReply, now: float, *, held: float) -> None:
+        """Counts the seconds for which the poll may have been ``held`` towards the peer's own backoff."""
         if poll != self._latest_poll:
             # This reply does not show that the learner has the newer poll, so it must not start a long backoff.
-            self._out.hasten_alarm(ALARM, now + max(MIN_RETRY_TIMEOUT_SECONDS, self._retry_timeout))
+            self._out.hasten_alarm(ALARM, now + self._hold + max(MIN_RETRY_TIMEOUT_SECONDS, self._retry_timeout))
             return
         self._asked_pause = reply.pause
         self._retry_timeout = 0.0
         self.confirmed = poll
         idle_pause = self._idle_pause(now, since=self._news_at)
-        self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), idle_pause)
+        backoff = max(self._pause, self._reply_seconds(), idle_pause) - held
+        self._reply_due = now + max(backoff, reply.pause)
         self._out.set_alarm(ALARM, self._reply_due)
         self._pause = min(2 * self._pause, self._schedule.max_pause)

@@ -1,7 +1,7 @@
 """What a peer does under both threat models, from its accepted roster until it has reported or abstained.
 
 ``protocol.pool`` explains why the members first agree on a pool. A peer flips its label and selects a member, calls
-members (``calls``), and asks the learner for the pool again and again (``polls``). When the pool is final, the peer is
+members (``calls``), and asks the learner for the pool until it has one (``polls``). When the pool is final, the peer is
 *cleared*. It then sends its report, or tells the learner that it abstains.
 
 When it calls, what its polls say and what clears it depends on the threat model. Each has a subclass, which is the
@@ -93,11 +93,13 @@ class PoolRule(ABC):
                 deadlines=context.opened.manifest.deadlines,
                 first_pause=self._choose_first_pause(),
                 mail=context.opened.manifest.mail,
+                has_grace_period=peer.schedule.has_grace_period,
             ),
             reply_seconds=lambda: peer.learner_seconds,
             request=self._make_poll,
             on_reply=self._on_pool_reply,
             before_send=self._store_claim,
+            is_waiting=self._is_waiting,
             kinds=self._count_request_kinds,
             on_return=self._on_return,
         )
@@ -150,6 +152,10 @@ class PoolRule(ABC):
     @abstractmethod
     def _counts_calls_as_open(self) -> bool:
         """Returns whether the polls must leave room for retried calls."""
+
+    @abstractmethod
+    def _is_waiting(self) -> bool:
+        """Returns whether the peer's polls stay the same until the learner has news."""
 
     @abstractmethod
     def _make_poll(self) -> GetPool: ...

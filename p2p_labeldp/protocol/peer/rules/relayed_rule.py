@@ -51,6 +51,8 @@ class RelayedRule(MaliciousLearnerRule):
         self._letters.begin()
         if self._peer.only_visits:
             self._polls.poll_now(now)
+        elif self.calls.by_letter:
+            self._polls.begin(now)
         else:
             super()._begin_polls(now)
 

@@ -7,11 +7,14 @@ CONTENT_TYPE = "application/vnd.p2p-labeldp"
 REFUSAL_TYPE = "text/plain"
 USER_AGENT = "p2p-labeldp/2"  # with the version of the protocol
 DETAIL = "p2p-detail"  # field of a response that says why a request was refused; for people, and not signed
+PREFER = "prefer"  # field of a request that allows to hold it, as ``wait=SECONDS`` (RFC 7240); not signed
 TOO_MANY = 429  # Too Many Requests (RFC 6585, section 4)
 
 MAX_BODY_BYTES = 1 << 20  # ``codec.MAX_MESSAGE_BYTES`` must allow as much
 MAX_FIELD_BYTES = 1024  # longest name or value of a header field; our longest value has 370 bytes
-MAX_FIELDS = 32  # our requests have 9
+MAX_FIELDS = 32  # our requests have 9 or 10
+# Of a server, and of a client. The proxies of ``configs/deploy`` then still have connections for all other requests.
+MAX_HELD_REQUESTS = 200
 
 # Fields that we read. If one is repeated, a proxy and we could each use another value. Other fields can be repeated.
 _FIELDS_IN_USE = (

@@ -14,11 +14,13 @@ NEWER = GetPool(bytes(32), reach=b"\3")
 class RecordingOutbox:
     """Remembers the time of the next poll, and the function that takes the reply to each poll."""
 
+    allows_holding = False
+
     def __init__(self):
         self.next_poll_at = None
         self.reply_to = {}
 
-    def send(self, _to, poll, on_reply, *_times):
+    def send(self, _to, poll, on_reply, *_times, hold):
         self.reply_to[poll] = on_reply
 
     def set_alarm(self, _name, at, _action=None):

@@ -135,7 +135,7 @@ async def test_the_timeout_for_a_response_starts_when_the_request_has_a_connecti
             moved.append(when)
             super().reschedule(when)
 
-    async def exchange(key, to, place, body, traffic):
+    async def exchange(key, to, place, body, *_):
         begun.append(body)
         await go.wait()
         return body
@@ -155,7 +155,7 @@ async def test_the_timeout_for_a_response_starts_when_the_request_has_a_connecti
 async def test_a_request_that_gets_no_connection_in_time_is_given_up():
     begun = asyncio.Event()
 
-    async def exchange(key, to, place, body, traffic):
+    async def exchange(key, to, place, body, *_):
         begun.set()
         await asyncio.Future()
 
