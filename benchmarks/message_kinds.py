@@ -156,7 +156,8 @@ def count_deployed(peers: int) -> None:
             subprocess.Popen([sys.executable, __file__, PARTY, f"{name}.counts", *words], cwd=folder, **silent)
             for name, words in move_to_loopback(folder).items()
         ]
-        if any([party.wait() for party in parties]):
+        statuses = [party.wait() for party in parties]
+        if any(statuses):
             sys.exit("a party has failed; `large_deployment.py --small` keeps the logs of such a round")
         result = json.loads((folder / LEARNER / "result" / "result.json").read_bytes())
         requests = sum((Counter(json.loads(file.read_bytes())) for file in folder.glob("*.counts")), Counter[str]())

@@ -43,6 +43,7 @@ class Search:
         """Drops the requests that the last period has not used."""
         self._requests_left = 0
         self._follow_ups_left = FOLLOW_UPS
+        self._other_clusters.new_period()
         self._ticks += 1
         if self._ticks % FORGET_TICKS == 0:
             self._other_clusters.forget_silence()

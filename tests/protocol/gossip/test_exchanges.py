@@ -69,7 +69,7 @@ def test_a_member_asks_its_parent_again_long_before_the_timeout_and_stops_at_the
 def test_a_hand_down_is_repeated_only_to_the_child_that_has_not_replied():
     lost_child, other_child = FARTHER[:2]
     driver = gossiping_peer(knows=[lost_child, other_child])
-    driver.machine._joining.gossip.note_learner_comparison(0.0, complete=True)
+    driver.machine._joining.gossip.reply_to_survey(EMPTY_OFFER, 0.0)
     driver.settle()
     (answered,) = [request for request in driver.sent(Digest) if recipient_of(request) == other_child]
     driver.answer(answered, EMPTY_OFFER, 0.01)

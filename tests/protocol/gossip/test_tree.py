@@ -54,8 +54,12 @@ def records_from_the_learner(scene):
 @pytest.mark.medium
 def test_each_member_but_the_root_gets_the_records_once_and_none_sends_them_more_often_than_it_has_children():
     scene = make_scene().play()
-    received_by = Counter(delivery.to for delivery in handed_down(scene))
-    sent_by = Counter(delivery.sender for delivery in handed_down(scene))
+    confirmed = [delivery for delivery in handed_down(scene) if isinstance(delivery.reply, Offer)]
+    received_by = Counter(delivery.to for delivery in confirmed)
+    sent_by = Counter(delivery.sender for delivery in confirmed)
+    put_off = [delivery.to for delivery in handed_down(scene) if delivery not in confirmed]
+    assert len(put_off) == len(set(put_off))
+    assert set(put_off) <= set(sent_by)  # a member with children confirms only when these have
     assert len(received_by) == PEERS - len(SIZES)
     assert set(received_by.values()) == {1}
     assert max(sent_by.values()) == tree.MAX_CHILDREN

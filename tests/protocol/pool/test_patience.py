@@ -129,9 +129,9 @@ def test_a_member_that_missed_its_roster_asks_for_it_by_itself(watches, monkeypa
 @pytest.mark.medium
 @pytest.mark.parametrize(("quorum", "pause"), [(SIZE + 1, 60), (5000, 200), (10**6, 300)])
 def test_the_more_peers_are_expected_the_more_rarely_one_asks_for_its_roster(quorum, pause):
-    cluster = Cluster(patience=DAY, quorum=quorum).play(until=400)
+    cluster = Cluster(patience=DAY, quorum=quorum).play(until=700)
     first, second, *_ = (request.at for request in cluster.transmissions(GetRoster) if request.sender == 0)
-    assert first < waiting.QUIET_SECONDS + 1
+    assert first == pytest.approx(pause, abs=1)
     assert second - first == pytest.approx(pause, abs=1)
 
 
@@ -241,7 +241,7 @@ def test_a_member_that_returns_after_its_cluster_has_gone_on_keeps_its_label():
 def test_against_a_curious_learner_the_polls_of_a_waiting_peer_do_not_show_whether_its_call_was_answered():
     def poll_times(selections):
         cluster = Cluster("curious", patience=DAY, selections=selections, crash=crash_after_roster(*MANY)).play(
-            until=600
+            until=1200
         )
         return [round(poll.at) for poll in cluster.messages_in_view(GetPool) if poll.sender == 0]
 

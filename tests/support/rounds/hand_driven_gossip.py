@@ -55,6 +55,7 @@ def gossip_partners(
     other_reply=EMPTY_OFFER,
     until=OVERDUE_PERIODS - 1.0,
     opened=LONG_ROUND,
+    is_behind=False,
     **changes,
 ):
     """Returns the peers that peer 1 asks, in order.
@@ -64,9 +65,12 @@ def gossip_partners(
         contacts: Its bootstrap peers.
         replies: The reply of some peers. None lets each request time out.
         other_reply: The reply of all other peers.
+        is_behind: Whether the learner has told it that it lacks records.
     """
     replies = replies or {}
     driver = gossiping_peer(knows=knows, contacts=contacts, opened=opened, **changes)
+    if is_behind:
+        driver.machine._joining.gossip.reply_to_survey(Offer((), b"", differs=True), 0.0)
     partners = []
     now = 0.0
     while now <= until:

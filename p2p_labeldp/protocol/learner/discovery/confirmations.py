@@ -8,16 +8,18 @@ but no member of that cluster can know all others as long as one of them is hidd
 The learner knows its own queue, so it is the one to repeat. It sends the peer its own record in a ``Push`` until the
 peer replies.
 
-The learner cannot know which of its replies were lost. Three rules keep a learner that is merely slow from making more
+The learner cannot know which of its replies were lost. These rules keep a learner that is merely slow from making more
 work for itself:
 
-* It waits for ``TRUSTING_PERIODS``, in which gossip usually ends. Once a confirmation has had to be retried, which
-  suggests loss, it waits only for one period. That does not apply to the long periods of a large round, because there
-  the peer's own retry comes sooner anyway.
-* It leaves out every peer that has made a later request of the round by then. In a large round, nearly all have.
+* It waits for ``TRUSTING_PERIODS``, in which gossip usually ends. They count from the moment when the last peer has
+  joined, unless a request has timed out or the learner has restarted. Once a confirmation has had to be retried, it
+  waits only for one period. That does not apply to the long periods of a large round, because there the peer's own
+  retry comes sooner anyway.
+* It leaves out every peer that has made a later request of the round by then, or that its whole cluster knows.
 * ``Retries`` makes no further attempt while the learner's send queue is full.
 """
 
+import math
 from collections import deque
 from collections.abc import Callable
 
@@ -53,6 +55,12 @@ class RecordConfirmations:
         self._waiting: deque[tuple[float, PeerEntry]] = deque()  # records and when they were stored, in that order
         self._maybe_hidden: set[bytes] = set()
         self._wait_periods = TRUSTING_PERIODS
+        self._waits_from = math.inf  # as long as no request has timed out
+
+    def begin_wait(self, now: float) -> None:
+        """Confirms records from now on even without a sign of loss, because a hidden peer would hold up the round."""
+        self._waits_from = min(self._waits_from, now)
+        self._send_due(now)
 
     def add(self, entries: list[PeerEntry], now: float) -> None:
         """Takes new records. They must be stored already, because their peers will rely on that."""
@@ -62,8 +70,8 @@ class RecordConfirmations:
                 self._maybe_hidden.add(entry.signer)
         self._send_due(now)
 
-    def note_later_request(self, peer_id: bytes) -> None:
-        """Notes that a peer has made a request which no hidden peer makes."""
+    def note_visible(self, peer_id: bytes) -> None:
+        """Notes that a peer is not hidden: it has made a request which no hidden peer makes, or others know it."""
         self._maybe_hidden.discard(peer_id)
 
     def end(self) -> None:
@@ -75,9 +83,11 @@ class RecordConfirmations:
     def _send_due(self, now: float) -> None:
         while self._waiting:
             stored_at, entry = self._waiting[0]
-            due_at = stored_at + self._wait_periods * self._period
+            waits_from = stored_at if self._machine.has_seen_loss else max(stored_at, self._waits_from)
+            due_at = waits_from + self._wait_periods * self._period
             if now < due_at:
-                self._machine.set_alarm(_DUE_ALARM, due_at, self._send_due)
+                look_again_at = now + max(self._period, (now - stored_at) / 2)
+                self._machine.set_alarm(_DUE_ALARM, min(due_at, look_again_at), self._send_due)
                 return
             self._waiting.popleft()
             if entry.signer in self._maybe_hidden:

@@ -7,15 +7,17 @@ cluster, and the member replies whether its own set has the same hash. If so, th
 travels in either direction, because the member would then depend on the learner after all.
 
 Records gather at one member, the root of the cluster (``gossip.tree``). So the learner asks only the root, at each
-tick, until it is complete or gone. A complete root broadcasts the records, and at the next tick the learner asks the
-other members. One that is not complete falls back on random gossip, and is asked again, more rarely while no further
-member of its cluster becomes complete. A query without a reply is retried, up to ``TRIES`` attempts.
+tick, until it is complete or gone. A root that has all records broadcasts them, and replies ``not_yet`` until its
+members have confirmed that. A query without a reply is retried, up to ``TRIES`` attempts.
 
-Asking every member costs two more messages for each. A flawless round saves them: if a random sample of ``SAMPLE_SIZE``
-members is complete, the learner presumes that all are. It does not presume after any query had to be retried, or in a
-round with a grace period, because a broadcast over a lossy network or among busy computers reaches some members much
-later than others. A presumption is not counted as knowledge. A member can accept a roster that comes without records
-only if it has them all, so its reply to that roster settles whether it knew its cluster.
+The root could lie, or be of an implementation that does not broadcast. So the learner then asks a random sample of
+``SAMPLE_SIZE`` members, and presumes that all are complete if these are. A presumption is not counted as knowledge. A
+member can accept a roster that comes without records only if it has them all, so its reply to that roster settles
+whether it knew its cluster.
+
+The learner asks all members if one is silent or not complete, or if the root is still not complete after
+``STALLED_PERIODS``. A member that is not complete then falls back on random gossip. It is asked again, more rarely
+while no further member of its cluster becomes complete.
 
 The learner waits for ``MAX_PERIODS``. Slow computers can need longer, so it goes on waiting while members still become
 complete or come out of hiding (``confirmations``), but at most three times as long.
@@ -26,7 +28,7 @@ Byzantine member can only delay the rosters until that limit.
 
 import random
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
 from p2p_labeldp.events import Surveyed
@@ -42,6 +44,7 @@ from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try, is_final
 MAX_PERIODS = 30  # that the learner waits for gossip after the quorum; then it hands out the missing records
 PROGRESS_PERIODS = 10  # that it waits at least after the latest progress
 LONGEST_PERIODS = 3 * MAX_PERIODS
+STALLED_PERIODS = 18
 SAMPLE_SIZE = 3
 TRIES = 10  # attempts of a query; at 20 % loss, one living member in 27,000 answers none of them
 _MAX_PENDING = 512  # queries in flight; a lost one keeps its place until it is retried
@@ -75,6 +78,7 @@ class GossipSurvey:
     """Finds out which members know all ``records`` of their cluster.
 
     It calls ``finished`` with ``now`` when all do, or else ``overdue`` half a period before its time is up.
+    ``known`` gets the members of a cluster when its root has all their records.
     """
 
     def __init__(
@@ -86,6 +90,7 @@ class GossipSurvey:
         rng: random.Random,
         finished: Callable[[float], None],
         overdue: Callable[[float], None],
+        known: Callable[[Iterable[bytes]], None],
     ) -> None:
         self.began: float | None = None  # when all expected peers had joined
         self._machine = machine
@@ -95,6 +100,7 @@ class GossipSurvey:
         self._rng = rng
         self._on_finished = finished
         self._on_overdue = overdue
+        self._on_known = known
 
         # The queries
         self._clusters: dict[int, _ClusterSurvey] = {}
@@ -103,7 +109,6 @@ class GossipSurvey:
             machine, _RETRY_ALARM, RetryPolicy(beat=self._period / 2, patience=timeout, at_once=_MAX_PENDING)
         )
         self._silent: list[tuple[_ClusterSurvey, PeerEntry]] = []  # members to give up at the next tick
-        self._trusts_samples = not opened.manifest.grace_period
         self._tick_at = 0.0
         self._is_asking = False  # from ``begin`` until the time is up
 
@@ -199,15 +204,23 @@ class GossipSurvey:
         while self._silent:
             self._decide(*self._silent.pop(), now)
         for cluster in map(self._refresh_survey, self._records):
-            if cluster.root in cluster.undecided:
-                if not cluster.has_open_queries:
-                    self._ask(cluster, 1, now)
-            elif self._trusts_samples and not cluster.is_doubted:
-                if not cluster.has_open_queries:
-                    self._ask(cluster, SAMPLE_SIZE, now)
-            elif now >= cluster.ask_all_at:
-                cluster.ask_all_at = now + (now - cluster.decided_at) / 2
-                self._ask(cluster, len(cluster.to_ask), now)
+            self._ask_next(cluster, now)
+
+    def _ask_next(self, cluster: _ClusterSurvey, now: float) -> None:
+        if cluster.root in cluster.undecided:
+            is_root_asked = not cluster.to_ask or cluster.to_ask[0].signer != cluster.root
+            if is_root_asked:
+                return
+            assert self.began is not None
+            has_stalled = now >= self.began + STALLED_PERIODS * self._period and not cluster.is_doubted
+            cluster.is_doubted |= has_stalled
+            self._ask(cluster, len(cluster.to_ask) if has_stalled else 1, now)
+        elif not cluster.is_doubted:
+            if not cluster.has_open_queries:
+                self._ask(cluster, SAMPLE_SIZE, now)
+        elif now >= cluster.ask_all_at:
+            cluster.ask_all_at = now + (now - cluster.decided_at) / 2
+            self._ask(cluster, len(cluster.to_ask), now)
 
     def _refresh_survey(self, number: int) -> _ClusterSurvey:
         """Returns the survey of a cluster's present records."""
@@ -230,15 +243,16 @@ class GossipSurvey:
         attempts = 0
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            nonlocal attempts
             if is_final(reply):
                 self._note_reply(cluster, member, reply, now)
+            elif reply is not None:
+                attempts = 0
 
         def make_attempt() -> Try | None:
             nonlocal attempts
-            if attempts:
-                self._trusts_samples = False
-                cluster.is_doubted = True
             if attempts == TRIES:
+                cluster.is_doubted = True
                 self._silent.append((cluster, member))
                 return None
             attempts += 1
@@ -266,14 +280,18 @@ class GossipSurvey:
             cluster.to_ask.append(member)
 
     def _note_complete(self, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> None:
+        if member.signer == cluster.root:
+            self._on_known(cluster.undecided)
         cluster.complete.add(member.signer)
         self._last_complete_at = now
         self.note_progress(now)
-        if self._trusts_samples and not cluster.is_doubted and len(cluster.complete) > SAMPLE_SIZE:
+        if not cluster.is_doubted and len(cluster.complete) > SAMPLE_SIZE:
             cluster.presumed |= {entry.signer for entry in cluster.to_ask}
             cluster.undecided -= cluster.presumed
             cluster.to_ask.clear()
         self._decide(cluster, member, now)
+        if member.signer == cluster.root and self._is_asking:
+            self._ask_next(cluster, now)
 
     def _decide(self, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> None:
         """Stops waiting for a member."""

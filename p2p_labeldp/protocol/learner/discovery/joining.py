@@ -23,7 +23,7 @@ deadline has passed meanwhile, it signs the rosters a few gossip periods later.
 
 import math
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from p2p_labeldp.protocol.learner.context import LearnerRoundContext
 from p2p_labeldp.protocol.learner.discovery.attendance import Attendance
@@ -84,6 +84,7 @@ class LearnerJoining:
             rng=rng,
             finished=self._on_gossip_finished,
             overdue=self._on_gossip_overdue,
+            known=self._on_known_by_gossip,
         )
         self._confirmations = RecordConfirmations(out, period=self._period, on_progress=self.survey.note_progress)
         self.discovery = PeerDiscovery(
@@ -125,6 +126,7 @@ class LearnerJoining:
         if restarted:
             self.attendance.resume(self.records.ids_without_port() - self.records.gone)
             self.discovery.resume(now, listened=listened)
+            self._confirmations.begin_wait(now)
         if self.fan_out:  # restored records, whose peers may have missed the reply and now retry only rarely
             self._confirmations.add([entry for cluster in self.records for entry in self.records.members(cluster)], now)
         self._set_alarms(now, restarted=restarted)
@@ -166,12 +168,12 @@ class LearnerJoining:
 
     def introduce(self, digest: Digest, sender: bytes) -> Message:
         """Names members to a peer that has begun to gossip without a bootstrap peer."""
-        self._confirmations.note_later_request(sender)
+        self._confirmations.note_visible(sender)
         return self.discovery.introduce(digest, sender)
 
     def note_roster_request(self, sender: bytes, now: float) -> None:
         """Notes that a peer has asked for its roster, which shows that it is still there."""
-        self._confirmations.note_later_request(sender)
+        self._confirmations.note_visible(sender)
         if self.records.has_no_port(sender):
             self.attendance.note_poll(sender, now)
         self._note_presence(sender, now)
@@ -220,9 +222,14 @@ class LearnerJoining:
             return
         if self.fan_out and list(self.records):  # there is no gossip if all peers are outbound-only
             self.survey.begin(now)
+            self._confirmations.begin_wait(now)
         else:
             self._out.clear_alarm("final pull")
             self._out.hasten_alarm("join", now)
+
+    def _on_known_by_gossip(self, members: Iterable[bytes]) -> None:
+        for member in members:
+            self._confirmations.note_visible(member)
 
     def _on_gossip_finished(self, now: float) -> None:
         """Signs the rosters in half a period, because a peer checks them only for members that it has known so long."""

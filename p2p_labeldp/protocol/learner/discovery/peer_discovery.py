@@ -204,6 +204,8 @@ class PeerDiscovery:
                 continue
             self._pull(address_of(self._rng.choice(members)), cluster, now)
             periods = min(2 ** self._pulls_without_news.get(cluster, 0), SLOWEST_PULL)
+            if self._manifest.grace_period:  # its peers show their records only after the learner has them
+                periods = SLOWEST_PULL
             self._next_pull[cluster] = now + max(self._manifest.gossip_period * periods, idle_pause)
 
     def on_final_pull(self, now: float) -> None:

@@ -46,6 +46,7 @@ from p2p_labeldp.runtime.retries import Try
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
 LEAST_SECONDS = 0.5  # a peer refuses a timetable if less of its exchange phase remains
 ASK_SECONDS = 1.0  # until the first request for the timetable, or a gossip period if that is longer
+LATE_ASK_SECONDS = 16.0  # with a grace period, in which the learner repeats it without end, and a late peer catches up
 MAX_ASK_TIMES = 16  # each further interval is twice as long, up to this multiple of the first
 ALARM = "timetable"
 RECORD_ALARM = "own record"
@@ -101,16 +102,16 @@ class EarlyPhases:
         retries = self._schedule.make_learner_retries(self._peer, RECORD_ALARM, now, self._schedule.deadlines.join)
         retries.add(make_attempt, now)
 
-    def note_survey(self, digest: Digest, sender: bytes, reply: Message, now: float) -> None:
-        """Tells the gossip if the learner's digest shows whether this peer has all records of its cluster.
+    def reply_to_digest(self, digest: Digest, sender: bytes, now: float) -> Message:
+        """Replies to any digest. One of the learner can show the gossip whether this peer has all records.
 
         Only a round with a quorum allows that, because there the learner could end gossip with the roster anyway.
         """
+        reply = self._gossip.reply_to_digest(digest, sender, now)
         if not self._manifest.quorum or self._phase.state is not PeerState.JOINING:
-            return
+            return reply
         is_survey = sender == self._context.learner.peer_id and digest.root and digest.cluster == self._context.cluster
-        if is_survey and isinstance(reply, Offer):
-            self._gossip.note_learner_comparison(now, complete=not reply.differs)
+        return self._gossip.reply_to_survey(reply, now) if is_survey and isinstance(reply, Offer) else reply
 
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
         """Handles an early roster from the learner, or its notice that this peer is alone in its cluster."""
@@ -188,7 +189,8 @@ class EarlyPhases:
     def took_roster(self, now: float) -> None:
         """Called when the roster is accepted. If the round can end early, schedules a request for the timetable."""
         if self._manifest.quorum and self._awaits_timetable and now < self._manifest.deadlines.join:
-            self._pause = max(ASK_SECONDS, self._schedule.period)
+            first_pause = LATE_ASK_SECONDS if self._schedule.has_grace_period else ASK_SECONDS
+            self._pause = max(first_pause, self._schedule.period)
             self._roster_at = now
             self._peer.set_alarm(ALARM, now + self._pause)
 

@@ -60,7 +60,7 @@ class RosterWatch:
         self._began_at = now
         manifest = self._context.opened.manifest
         if manifest.quorum and (manifest.grace_period or restarted):
-            self._out.set_alarm(ALARM, now if restarted else now + waiting.QUIET_SECONDS, self._ask)
+            self._out.set_alarm(ALARM, now if restarted else now + self._next_pause(now), self._ask)
 
     def on_call(self, now: float) -> None:
         """Asks soon, but not at once: the first calls often arrive a moment before the learner's message."""

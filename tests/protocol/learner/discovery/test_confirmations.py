@@ -33,10 +33,11 @@ def registration(number, opened=OPENED):
     return Push(opened.round_id, TOPIC, (record(number, opened=opened),))
 
 
-def learner_with_registrations(*numbers, opened=OPENED):
+def learner_with_registrations(*numbers, opened=OPENED, has_seen_loss=True):
     rng = randomness.replay(0, 0).gossip()
     context = LearnerRoundContext(envelope=b"", opened=opened, keys=LEARNER, adversary="malicious", fan_out=1)
     learner = Driver(Collector(context, round_keys=ROUND, rng=rng))
+    learner.machine.has_seen_loss = has_seen_loss
     learner.start()
     for number in numbers:
         assert learner.receive(registration(number, opened), keys(number).peer_id, 0.0) == Done()
@@ -93,6 +94,17 @@ def test_a_peer_that_has_shown_that_it_is_not_hidden_gets_no_confirmation(reques
     learner.receive(request_, keys(1).peer_id, 0.5)
     learner.run(TRUSTING_PERIODS)
     assert confirmations(learner) == [registration(2)]
+
+
+def test_without_a_sign_of_loss_the_wait_begins_when_the_last_peer_has_joined():
+    opened = open_round(deadlines=DEADLINES, quorum=2, nonce=PATIENT_NONCE)
+    learner = learner_with_registrations(1, opened=opened, has_seen_loss=False)
+    learner.run(30.0)
+    learner.receive(registration(2, opened), keys(2).peer_id, 30.0)
+    learner.run(30.0 + TRUSTING_PERIODS - 0.1)
+    assert not confirmations(learner)
+    learner.run(30.0 + TRUSTING_PERIODS)
+    assert confirmations(learner) == [registration(1, opened), registration(2, opened)]
 
 
 def test_a_silent_address_gets_only_a_few_confirmations():

@@ -14,7 +14,8 @@ from p2p_labeldp import events
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.learner.discovery import peer_discovery
+from p2p_labeldp.protocol.gossip.tree import Tree
+from p2p_labeldp.protocol.learner.discovery import gossip_survey, peer_discovery
 from p2p_labeldp.protocol.learner.discovery.gossip_survey import LONGEST_PERIODS, MAX_PERIODS, SAMPLE_SIZE
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import (
@@ -106,11 +107,31 @@ def patient_scene(**options):
     return Scene(replace(usual, terms=usual.terms.with_grace_period(600, keep_join=False)), fan_out=1, **options)
 
 
-def test_with_a_grace_period_the_learner_asks_every_member():
+def test_with_a_grace_period_the_learner_asks_no_more_members():
     scene = patient_scene()
     scene.network.run(MAX_PERIODS / 2)
-    assert len(surveyed_peers(scene)) == PEERS
+    assert len(surveyed_peers(scene)) == len(SIZES) * (1 + SAMPLE_SIZE)
     assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("roots_wait", [True, False])
+def test_the_rosters_wait_for_a_member_whose_records_are_lost_on_their_way_down(roots_wait, monkeypatch):
+    if not roots_wait:
+        monkeypatch.setattr(Tree, "is_handing_down", False)
+    monkeypatch.setattr(gossip_survey, "SAMPLE_SIZE", 1)
+    scene = patient_scene()
+    attempts = Counter()
+
+    def drop_the_first_hand_downs(sender, to, message):
+        if sender == scene.learner or not (isinstance(message, Digest) and message.root and message.records):
+            return message
+        attempts[to] += 1
+        return None if scene.ids.index(to) % 8 == 0 and attempts[to] <= 6 else message
+
+    scene.network.taps.append(drop_the_first_hand_downs)
+    scene.network.run(MAX_PERIODS)
+    assert bool(peers_sent_records(scene)) != roots_wait
 
 
 @pytest.mark.medium
