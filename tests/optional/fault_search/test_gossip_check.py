@@ -65,7 +65,7 @@ def found_in_pauses(seed, *, early):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("seed", "early"), [(49, False), (36, True)], ids=["left", "restarted"])
+@pytest.mark.parametrize(("seed", "early"), [(49, False), (267, True)], ids=["left", "restarted"])
 def test_peers_without_bootstrap_peers_meet_although_the_first_members_that_they_got_fail(seed, early, monkeypatch):
     assert not found_in_pauses(seed, early=early)
     monkeypatch.setattr(OtherClusters, "return_to_bootstrap_peers", lambda _self: None)

@@ -339,7 +339,7 @@ def answers_not_awaited(patch):
     reach_not_checked(patch)
 
 
-@bug(TWO_POOLS, first=1050, adversary="curious")
+@bug(TWO_POOLS, first=5597, adversary="curious")
 def learner_forgets_its_pool(patch):
     recall = Collector._recall
     patch.setattr(Collector, "_recall", lambda self, event: None if isinstance(event, Pooled) else recall(self, event))

@@ -28,7 +28,7 @@ from p2p_labeldp.protocol.messages import TOPIC, AnyMessage, Push
 from p2p_labeldp.runtime.address import has_port
 from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND
 from p2p_labeldp.runtime.outbox import Outbox
-from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try
+from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try, is_final
 
 TRUSTING_PERIODS = 5
 TRIES = 8  # a limit, because a record can name the address of a host that is not in the round
@@ -53,6 +53,7 @@ class RecordConfirmations:
             machine, _RETRY_ALARM, RetryPolicy(beat=period / 2, patience=2 * period, at_once=MAX_PENDING)
         )
         self._waiting: deque[tuple[float, PeerEntry]] = deque()  # records and when they were stored, in that order
+        self._pending: set[bytes] = set()  # records that wait, or are being sent
         self._maybe_hidden: set[bytes] = set()
         self._wait_periods = TRUSTING_PERIODS
         self._waits_from = math.inf  # as long as no request has timed out
@@ -63,11 +64,13 @@ class RecordConfirmations:
         self._send_due(now)
 
     def add(self, entries: list[PeerEntry], now: float) -> None:
-        """Takes new records. They must be stored already, because their peers will rely on that."""
+        """Takes records that are new or were sent again. They must be stored, because their peers will rely on that."""
         for entry in entries:
             if has_port(entry.content.host):
-                self._waiting.append((now, entry))
                 self._maybe_hidden.add(entry.signer)
+                if entry.envelope not in self._pending:
+                    self._pending.add(entry.envelope)
+                    self._waiting.append((now, entry))
         self._send_due(now)
 
     def note_visible(self, peer_id: bytes) -> None:
@@ -90,8 +93,7 @@ class RecordConfirmations:
                 self._machine.set_alarm(_DUE_ALARM, min(due_at, look_again_at), self._send_due)
                 return
             self._waiting.popleft()
-            if entry.signer in self._maybe_hidden:
-                self._confirm(entry, now)
+            self._confirm(entry, now)
 
     def _shorten_wait(self) -> None:
         if self._wait_periods > 1 and self._period < MAX_SECONDS_A_SEND:
@@ -102,12 +104,15 @@ class RecordConfirmations:
         tries_left = TRIES
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if is_final(reply):
+                self._pending.discard(entry.envelope)
             if reply is not None:
                 self._on_progress(now)
 
         def make_attempt() -> Try | None:
             nonlocal tries_left
             if not tries_left or entry.signer not in self._maybe_hidden:
+                self._pending.discard(entry.envelope)
                 return None
             if tries_left < TRIES:
                 self._shorten_wait()

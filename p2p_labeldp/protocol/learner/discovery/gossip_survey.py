@@ -44,7 +44,7 @@ from p2p_labeldp.runtime.retries import Retries, RetryPolicy, Try, is_final
 MAX_PERIODS = 30  # that the learner waits for gossip after the quorum; then it hands out the missing records
 PROGRESS_PERIODS = 10  # that it waits at least after the latest progress
 LONGEST_PERIODS = 3 * MAX_PERIODS
-STALLED_PERIODS = 18
+STALLED_PERIODS = 8
 SAMPLE_SIZE = 3
 TRIES = 10  # attempts of a query; at 20 % loss, one living member in 27,000 answers none of them
 _MAX_PENDING = 512  # queries in flight; a lost one keeps its place until it is retried

@@ -32,7 +32,7 @@ from p2p_labeldp.protocol.learner.discovery.gossip_survey import GossipSurvey
 from p2p_labeldp.protocol.learner.discovery.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.discovery.peer_records import PeerRecords
 from p2p_labeldp.protocol.learner.discovery.postponement import DelayCause, Postponement, RosterDelay
-from p2p_labeldp.protocol.messages import Digest, GetManifest, ManifestReply, Message, Push
+from p2p_labeldp.protocol.messages import Digest, Done, GetManifest, ManifestReply, Message, Push
 from p2p_labeldp.protocol.stored_events import Heard, Recorded, Visited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
@@ -163,6 +163,9 @@ class LearnerJoining:
             self.attendance.note_record(sender, now)
         elif self.fan_out and self.records.has(sender):
             self.survey.note_progress(now)  # the sender was still hidden
+            entry = self.records.find(sender)
+            if self._opened.manifest.grace_period and reply == Done() and entry is not None:
+                self._confirmations.add([entry], now)  # also if it has restarted with the same record
         self._note_presence(sender, now)
         return reply
 

@@ -126,6 +126,11 @@ class PeerRecords:
         merged = sorted({entry.content.cluster for entry in self._of_union(cluster)})
         return tuple(envelope for part in merged for envelope in self.proofs(part))[: 2 * MAX_PROOFS]
 
+    def find(self, peer_id: bytes) -> PeerEntry | None:
+        """Returns the record of a peer with a port, or None."""
+        cluster = self._first_cluster_of.get(peer_id)
+        return None if cluster is None else self.get(peer_id, cluster)
+
     def has(self, peer_id: bytes) -> bool:
         """Whether there was a record of this peer, even if the peer is excluded now."""
         return peer_id in self._first_cluster_of or self.has_no_port(peer_id)

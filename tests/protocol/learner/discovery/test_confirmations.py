@@ -107,6 +107,17 @@ def test_without_a_sign_of_loss_the_wait_begins_when_the_last_peer_has_joined():
     assert confirmations(learner) == [registration(1, opened), registration(2, opened)]
 
 
+def test_a_record_is_confirmed_again_if_its_peer_has_restarted_with_it():
+    learner = learner_with_registrations(1)
+    learner.receive(registration(1), keys(1).peer_id, 1.0)
+    learner.run(TRUSTING_PERIODS)
+    (confirmation,) = learner.sent(Push)
+    learner.answer(confirmation, Done(), learner.now)
+    learner.receive(registration(1), keys(1).peer_id, 30.0)
+    learner.run(30.0 + TRUSTING_PERIODS)
+    assert confirmations(learner) == [registration(1)] * 2
+
+
 def test_a_silent_address_gets_only_a_few_confirmations():
     learner = learner_with_registrations(1)
     learner.run(60.0)
