@@ -130,7 +130,7 @@ def _privacy(result: Result) -> Iterator[str]:
             f" {_unbroken(f'delta = {digits_up(proved.delta)}')}. So if one person had another label, any content of"
             f" the files would be at most exp(epsilon) times as probable, plus delta.{of_tests} This does not protect"
             " the features, what they tell about a label, or who took part. A person with several rows, or in several"
-            " runs, is protected less."
+            " runs, is protected less. Whoever took part in the round or prepared its table knows more than the files."
         )
         if is_outside_proof:
             yield "The smaller epsilon in result.json is not proved, because calls between members could fail."
