@@ -12,9 +12,9 @@ from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.runtime.processes import SPAWNED_BYTES, uses_spawn
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
-# Private memory and page tables take up to 11.6 MB, at the root of a cluster, and the kernel's other data 0.2 MB. The
+# Private memory and page tables take up to 12.3 MB, at the root of a cluster, and the kernel's other data 0.2 MB. The
 # rest is a reserve, because the pages that a fork must copy differ between runs, and between builds of Python.
-PEER_BYTES = 12_300_000
+PEER_BYTES = 13_000_000
 SHARED_BYTES = 300_000_000  # launcher, learner and zygote with all they import: 205 MB for 80 peers
 PEER_PROCESSES = 1  # its only thread
 SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their libraries
