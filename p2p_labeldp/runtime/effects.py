@@ -29,7 +29,7 @@ class Send(msgspec.Struct, frozen=True):
     Within ``timeout`` seconds, the host must call the state machine's ``answered`` or ``failed`` with ``send_id``.
     Unless it is ``counted``, the request and its reply must not appear in any count of traffic. If it is ``queued``,
     the host must call ``moved`` when the request leaves the queue, and its timeout begins only then (``outgoing``).
-    The recipient may keep the request open for ``hold`` seconds, until it has news (``Release``).
+    The recipient may keep the request open for ``hold`` seconds, until it has news (``Notify``).
     """
 
     send_id: int
@@ -41,7 +41,7 @@ class Send(msgspec.Struct, frozen=True):
     hold: int = 0
 
 
-class Release(msgspec.Struct, frozen=True):
+class Notify(msgspec.Struct, frozen=True):
     """If the host holds a request of the party ``to``, it must answer that now, with ``reply``.
 
     A host holds a request if its sender allows that, and if the machine's reply has no news (``Message._awaits_news``).
@@ -52,4 +52,4 @@ class Release(msgspec.Struct, frozen=True):
     reply: Message
 
 
-Effect = Persist | Observed | Send | Release
+Effect = Persist | Observed | Send | Notify

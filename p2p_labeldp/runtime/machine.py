@@ -20,7 +20,7 @@ from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message, Refusal, encode
-from p2p_labeldp.runtime.effects import Effect, Observed, Persist, Release, Send
+from p2p_labeldp.runtime.effects import Effect, Notify, Observed, Persist, Send
 from p2p_labeldp.runtime.outgoing import Continuation as Continuation
 from p2p_labeldp.runtime.outgoing import Outgoing, Transit
 
@@ -226,9 +226,9 @@ class StateMachine(ABC):
         self._effects.append(Send(send_id, to, message, timeout, counted, is_queued, hold))
         return request
 
-    def release(self, to: bytes, reply: Message) -> None:
+    def notify(self, to: bytes, reply: Message) -> None:
         """Replaces the last reply to the party ``to``, if the host still holds that party's request."""
-        self._effects.append(Release(to, reply))
+        self._effects.append(Notify(to, reply))
 
     def _handle_result(self, send_id: int, reply: Message | None, reason: str, now: float) -> None:
         try:

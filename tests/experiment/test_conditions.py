@@ -98,10 +98,10 @@ def test_the_delay_between_regions_is_added_to_requests_and_to_replies():
 def test_regions_slow_a_round_down(round_of):
     local = round_of(seed=2, sizes=(8,))
     near, far = (
-        min(event.at for event in virtual.play(one).events if isinstance(event, Accepted))
+        max(event.at for event in virtual.play(one).events if isinstance(event, Accepted))
         for one in (local, replace(local, conditions=Conditions(regions=2, region_delay=0.3)))
     )
-    assert far > near + 0.6
+    assert far > near + 1.0
 
 
 def test_an_audit_refuses_outages():

@@ -19,7 +19,7 @@ class HeldRequests:
 
     async def hold(self, sender: bytes, reply: bytes, seconds: float) -> bytes:
         """Returns the news for ``sender``, or else ``reply`` after ``seconds``, or at once if there is no room."""
-        self.release(sender)
+        self.answer(sender)
         if len(self._news) >= MAX_HELD_REQUESTS:
             return reply
         news = self._news[sender] = asyncio.get_running_loop().create_future()
@@ -31,13 +31,13 @@ class HeldRequests:
             if self._news.get(sender) is news:
                 del self._news[sender]
 
-    def release(self, sender: bytes, news: bytes | None = None) -> None:
+    def answer(self, sender: bytes, news: bytes | None = None) -> None:
         """Ends the held request of ``sender``, if there is one. Without ``news``, it gets its first reply."""
         held = self._news.pop(sender, None)
         if held is not None and not held.done():
             held.set_result(news)
 
-    def release_all(self) -> None:
+    def answer_all(self) -> None:
         """Gives all held requests their first replies."""
         for sender in list(self._news):
-            self.release(sender)
+            self.answer(sender)

@@ -22,7 +22,7 @@ from msgspec.msgpack import encode
 from p2p_labeldp.events import Event, exported
 from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.codec import Message
-from p2p_labeldp.runtime.effects import Effect, Persist, Release, Send
+from p2p_labeldp.runtime.effects import Effect, Notify, Persist, Send
 from p2p_labeldp.runtime.virtual.faults import LinkFault, Links
 
 AnyMessage = Any  # of whichever protocol the parties speak
@@ -295,7 +295,7 @@ class VirtualNetwork:
                     self._send(process, effect)
                 elif isinstance(effect, Send):
                     self.at(self.now + delay, self._send, process, effect)
-                elif isinstance(effect, Release):
+                elif isinstance(effect, Notify):
                     if (request := process.held.pop(effect.to, None)) is not None:
                         self._answer(process, request, effect.reply, delay, self._links.latency())
                 else:

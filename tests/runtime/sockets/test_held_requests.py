@@ -24,7 +24,7 @@ VERY_LONG = 3600
 
 
 class Learner(StateMachine):
-    """Has no news for a poll. Any other message makes it store an event, and release all polls."""
+    """Has no news for a poll. Any other message makes it store an event, and notify all pollers."""
 
     over = False
 
@@ -46,7 +46,7 @@ class Learner(StateMachine):
             return NO_NEWS
         self.persist(Answered(peer=0, asker=1))
         for poller in self.pollers:
-            self.release(poller, NEWS)
+            self.notify(poller, NEWS)
         return Done()
 
 

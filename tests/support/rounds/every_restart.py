@@ -28,7 +28,7 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Checkpoint, ContributedAs
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import NOWHERE, Address
-from p2p_labeldp.runtime.effects import Effect, Release, Send
+from p2p_labeldp.runtime.effects import Effect, Notify, Send
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from p2p_labeldp.runtime.waiting import idle_backoff
 from support.rounds import hand_driven_updates as updates
@@ -159,7 +159,7 @@ class RestartedRound(ABC):
     def dies(self, party_id: bytes, effect: Effect) -> Moment | None:
         party = self._parties[party_id]
         match effect:
-            case Send(message=content) | Release(reply=content):
+            case Send(message=content) | Notify(reply=content):
                 pass
             case _:
                 content = effect.event

@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
-from p2p_labeldp.runtime.effects import Effect, Release, Send
+from p2p_labeldp.runtime.effects import Effect, Notify, Send
 from p2p_labeldp.runtime.virtual.faults import LEARNER as LEARNER_PLACE
 from p2p_labeldp.runtime.virtual.faults import LinkFault
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
@@ -242,7 +242,7 @@ class Cluster(RecordedRound):
 
     def dies(self, peer_id: bytes, effect: Effect) -> Moment | None:
         party = self.numbers[peer_id]
-        if isinstance(effect, Release):  # ``replied`` sees it
+        if isinstance(effect, Notify):  # ``replied`` sees it
             return self.crash(party, effect)
         if _shows_clearance(effect):
             self._is_any_peer_cleared = True

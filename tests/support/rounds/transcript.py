@@ -16,7 +16,7 @@ from typing import Any
 from p2p_labeldp import events
 from p2p_labeldp.protocol import letters, messages, stored_events
 from p2p_labeldp.protocol.peer.checks.policy import Policy
-from p2p_labeldp.runtime.effects import Persist, Release
+from p2p_labeldp.runtime.effects import Notify, Persist
 from support.rounds.mail_round import MailRound
 from support.rounds.recorded_round import THE_LEARNER, Party, is_write
 
@@ -83,7 +83,7 @@ class TranscribedRound(MailRound):
 
     def __init__(self, size: int, without_port: int = 0, **arguments: Any) -> None:
         self._lines: list[Remark | Stored | Request] = []
-        self._released: dict[bytes, float] = {}  # when the learner last had news for each peer
+        self._notified: dict[bytes, float] = {}  # when the learner last had news for each peer
         self._gossip_line: Remark | None = None
         self._gossip_requests = 0
         self._started: set[Party] = set()
@@ -112,8 +112,8 @@ class TranscribedRound(MailRound):
         moment = super().dies(peer_id, effect)
         if moment != "before" and is_write(effect) and not is_write(effect, OMITTED_EVENTS):
             self._note_write(party, effect)
-        if isinstance(effect, Release):
-            self._released[effect.to] = self.network.now
+        if isinstance(effect, Notify):
+            self._notified[effect.to] = self.network.now
         if moment is not None:
             self._remark(f"{name_of(party)} crashes")
         return moment
@@ -146,9 +146,9 @@ class TranscribedRound(MailRound):
         for line in reversed(self._lines):
             if isinstance(line, Request) and line.reply is None and (line.sender, line.to, line.message) == wanted:
                 line.reply = self._describe(reply)
-                if self._released.get(asker_id) == self.network.now:
+                if self._notified.get(asker_id) == self.network.now:
                     line.reply = f"held, then {line.reply}"
-                if self.network.now not in self._released.values():
+                if self.network.now not in self._notified.values():
                     line.stored = self._take_writes_of(line.to)
                 line.at = self.network.now
                 self._lines.remove(line)

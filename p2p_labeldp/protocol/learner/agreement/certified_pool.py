@@ -63,9 +63,9 @@ class CertifiedPool(ClusterPool):
             cluster = self._roster.cluster
             self._store(Certified(peer=self._out.name, at=now, cluster=cluster, endorsements=endorsements))
 
-    def _members_to_tell(self) -> list[bytes]:
+    def _members_to_notify(self) -> list[bytes]:
         """Only a majority has to vote. The others get the pool with its certificate, or with their next poll."""
-        members = super()._members_to_tell()
+        members = super()._members_to_notify()
         return members[-self._majority :] if self.phase.state is ClusterState.VOTING else members
 
     def recall(self, event: Pooled | Certified | GaveUp) -> None:

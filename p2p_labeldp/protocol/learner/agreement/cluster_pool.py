@@ -244,10 +244,10 @@ class ClusterPool(ABC):
     def _store(self, event: Pooled | Certified | GaveUp) -> None:
         self._out.persist(event)  # before any member gets it, so that a restarted learner fixes no second pool
         self.recall(event)
-        for member in self._members_to_tell():
-            self._out.release(member, self._state_of_agreement(self._awaiting_news.pop(member)))
+        for member in self._members_to_notify():
+            self._out.notify(member, self._state_of_agreement(self._awaiting_news.pop(member)))
 
-    def _members_to_tell(self) -> list[bytes]:
+    def _members_to_notify(self) -> list[bytes]:
         """Returns the members whose held polls get the step of the agreement that was just stored."""
         return list(self._awaiting_news)
 
