@@ -40,7 +40,7 @@ def test_stdout_has_only_the_json_object(capsys, engine):
     assert ("conditions" in said) == (engine == "virtual")
     assert set(said) - {"conditions"} == {
         "peers", "outcomes", "clusters", "views", "accuracy", "seconds", "messages", "bytes", "config_hash",
-        "seed", "versions", "verdict", "rule", "learner", "mechanism", "shares", "pools",
+        "seed", "versions", "verdict", "rule", "learner", "mechanism", "shares", "pools", "effects",
         *["gossip", "round_seconds"] * (engine != "population"),
     }  # fmt: skip
     assert (said["peers"], said["outcomes"], said["seed"]) == (60, {"reported": 60}, 5)

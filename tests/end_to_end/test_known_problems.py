@@ -204,9 +204,10 @@ def in_the_order_of_their_forks(pids):
     """Returns the peer processes without the zygote and the learner, in the order of their start. Process ids grow, and
     start again after the kernel's maximum."""
     parents = {pid: int(re.search(r"PPid:\t(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) for pid in pids}
-    peers = [pid for pid in pids if parents[pid] != os.getpid()]
+    forks = [pid for pid in pids if parents[pid] != os.getpid()]
     most = int(Path("/proc/sys/kernel/pid_max").read_text())
-    return sorted(peers, key=lambda pid: (pid - parents[pid]) % most)
+    _learner, *peers = sorted(forks, key=lambda pid: (pid - parents[pid]) % most)
+    return peers
 
 
 # -- 7: an answer two rounds late -----------------------------------------------------------------------------------

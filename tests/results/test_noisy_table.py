@@ -9,7 +9,7 @@ import pandas as pd
 import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.results import noisy_table
+from p2p_labeldp.results import class_numbers, noisy_table
 from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.statement import verify
 
@@ -30,7 +30,7 @@ from p2p_labeldp.results.statement import verify
     ],
 )
 def test_only_different_whole_numbers_stand_for_themselves(classes, numbers):
-    assert noisy_table.label_numbers(classes) == numbers
+    assert class_numbers.label_numbers(classes) == numbers
 
 
 def test_features_of_any_magnitude_are_saved_as_repr_writes_them():

@@ -18,7 +18,7 @@ from p2p_labeldp.config.saved_runs import ORIGINS
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import masked_rounds, mechanism_guarantees, noisy_table, run_files, turnout
+from p2p_labeldp.results import class_numbers, masked_rounds, mechanism_guarantees, run_files, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result, infer_engine
@@ -76,7 +76,7 @@ def read(directory: Path) -> Kept:
     if _UP_TO_0_16.match(result.versions.get("p2p_labeldp", "")):  # migration: these wrote every label as its index
         return Kept(config=config, result=result, facts=summary, reports=reports)
     if classes := _classes(directory, result):
-        indices = {number: index for index, number in enumerate(noisy_table.label_numbers(classes))}
+        indices = {number: index for index, number in enumerate(class_numbers.label_numbers(classes))}
         reports = [(cluster, indices.get(number, -1)) for cluster, number in reports]
     return Kept(config=config, result=result, facts=summary, reports=reports, lacks_classes=not classes)
 
@@ -246,7 +246,7 @@ def _noisy(statement: Statement, kept: Kept) -> Check:
     peers = sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))
     accepted = [kept.facts.accepted[peer] for peer in peers]
     has_lost_classes = kept.lacks_classes and run_files.COLUMNS in statement.model
-    if has_lost_classes and noisy_table.agree_but_for_numbering(kept.reports, accepted):
+    if has_lost_classes and class_numbers.agree_but_for_numbering(kept.reports, accepted):
         return unchecked("noisy.csv", f"which class each of its labels means needs {run_files.COLUMNS}")
     if accepted != kept.reports:
         return failed("noisy.csv", "has other clusters or labels than the events")
