@@ -15,9 +15,9 @@ The root could lie, or be of an implementation that does not broadcast. So the l
 member can accept a roster that comes without records only if it has them all, so its reply to that roster settles
 whether it knew its cluster.
 
-The learner asks all members if one is silent or not complete, or if the root is still not complete after
-``STALLED_PERIODS``. A member that is not complete then falls back on random gossip. It is asked again, more rarely
-while no further member of its cluster becomes complete.
+The learner asks all members if one is silent or not complete, or if the root still lacks records after
+``STALLED_PERIODS``, or has no final reply after twice as long. A member that is not complete then falls back on random
+gossip. It is asked again, more rarely while no further member of its cluster becomes complete.
 
 The learner waits for ``MAX_PERIODS``. Slow computers can need longer, so it goes on waiting while members still become
 complete or come out of hiding (``confirmations``), but at most three times as long.
@@ -208,13 +208,14 @@ class GossipSurvey:
 
     def _ask_next(self, cluster: _ClusterSurvey, now: float) -> None:
         if cluster.root in cluster.undecided:
-            is_root_asked = not cluster.to_ask or cluster.to_ask[0].signer != cluster.root
-            if is_root_asked:
-                return
             assert self.began is not None
-            has_stalled = now >= self.began + STALLED_PERIODS * self._period and not cluster.is_doubted
-            cluster.is_doubted |= has_stalled
-            self._ask(cluster, len(cluster.to_ask) if has_stalled else 1, now)
+            is_root_asked = not cluster.to_ask or cluster.to_ask[0].signer != cluster.root
+            periods = 2 * STALLED_PERIODS if is_root_asked else STALLED_PERIODS
+            if now >= self.began + periods * self._period and not cluster.is_doubted:
+                cluster.is_doubted = True
+                self._ask(cluster, len(cluster.to_ask), now)
+            elif not is_root_asked:
+                self._ask(cluster, 1, now)
         elif not cluster.is_doubted:
             if not cluster.has_open_queries:
                 self._ask(cluster, SAMPLE_SIZE, now)

@@ -115,6 +115,19 @@ def test_with_a_grace_period_the_learner_asks_no_more_members():
 
 
 @pytest.mark.medium
+@pytest.mark.parametrize("is_prompted", [True, False])
+def test_members_get_their_records_from_each_other_if_the_root_puts_the_learner_off_for_ever(is_prompted, monkeypatch):
+    if not is_prompted:
+        monkeypatch.setattr(gossip_survey, "STALLED_PERIODS", LONGEST_PERIODS)
+    monkeypatch.setattr(Tree, "hand_down", lambda _self, _now: None)
+    monkeypatch.setattr(Tree, "is_handing_down", True)
+    scene = patient_scene()
+    scene.network.run(MAX_PERIODS - 1)
+    known = Counter(len(peer.directory.mates) for peer in scene.peers.values())
+    assert (known == {size: size for size in SIZES}) == is_prompted
+
+
+@pytest.mark.medium
 @pytest.mark.parametrize("roots_wait", [True, False])
 def test_the_rosters_wait_for_a_member_whose_records_are_lost_on_their_way_down(roots_wait, monkeypatch):
     if not roots_wait:
