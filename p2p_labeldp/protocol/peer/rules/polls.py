@@ -71,17 +71,32 @@ class PollSchedule:
         return min(exchange_seconds, waiting.QUIET_SECONDS) / 2
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PollHooks:
+    """What the polls of a peer need of its rule. Those of a site need none of it.
+
+    Args:
+        before_send: Gets each poll and ``now``, to store what the learner is about to be told.
+        is_waiting: Returns whether the next poll will have nothing new until the learner has, so that it may be held.
+        kinds: In a round with a grace period, returns the number of kinds of requests that the peer retries.
+        on_return: Is called with ``now`` when the learner of such a round replies after a long gap, in which the peer
+            may have been suspended or cut off.
+    """
+
+    before_send: Callable[[GetPool, float], None] = lambda _poll, _now: None
+    is_waiting: Callable[[], bool] = lambda: False
+    kinds: Callable[[], int] = lambda: 0
+    on_return: Callable[[float], None] = lambda _now: None
+
+
+_NO_HOOKS = PollHooks()
+
+
 class Polls:
     """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
 
     It owns the backoff and the alarm ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
-    ``before_send`` gets each poll and ``now``, to store what the learner is about to be told. ``is_waiting`` returns
-    whether the next poll will have nothing new until the learner has, so that it may be held.
     The attribute ``confirmed`` is the latest poll if the learner has replied to it, and otherwise None.
-
-    In a round with a grace period, ``kinds`` returns the number of kinds of requests that the peer retries.
-    ``on_return`` is called with ``now`` when the learner replies after a long gap, in which the peer may have been
-    suspended or cut off.
     """
 
     def __init__(
@@ -93,20 +108,14 @@ class Polls:
         reply_seconds: Callable[[], float],
         request: Callable[[], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],
-        before_send: Callable[[GetPool, float], None] = lambda _poll, _now: None,
-        is_waiting: Callable[[], bool] = lambda: False,
-        kinds: Callable[[], int] = lambda: 0,
-        on_return: Callable[[float], None] = lambda _now: None,
+        hooks: PollHooks = _NO_HOOKS,
     ) -> None:
         self._out = out
         self._learner = learner
         self._reply_seconds = reply_seconds
         self._request = request
         self._on_reply = on_reply
-        self._before_send = before_send
-        self._is_waiting = is_waiting
-        self._count_request_kinds = kinds
-        self._on_return = on_return
+        self._hooks = hooks
 
         # The intervals between polls
         self._schedule = schedule
@@ -165,7 +174,7 @@ class Polls:
 
     def _idle_pause(self, now: float, *, since: float) -> float:
         """Returns the interval of a peer for which nothing happens. The long backoff counts from ``since``."""
-        usual = waiting.idle_backoff(now - self._progress_at, kinds=self._count_request_kinds())
+        usual = waiting.idle_backoff(now - self._progress_at, kinds=self._hooks.kinds())
         return max(usual, waiting.long_backoff(now - since, mail=self._schedule.mail))
 
     def stop(self) -> None:
@@ -183,7 +192,7 @@ class Polls:
         self._unanswered_since = min(self._unanswered_since, now)
         idle_pause = self._idle_pause(now, since=self._unanswered_since)
         self._out.set_alarm(ALARM, now + max(self._hold + self._retry_timeout, idle_pause), self._send)
-        self._before_send(poll, now)
+        self._hooks.before_send(poll, now)
         self._latest_poll = poll
         self.confirmed = None
         on_reply = partial(self._take_reply, poll, now, self._hold)
@@ -192,7 +201,7 @@ class Polls:
         self._out.hold_alarm(ALARM, outgoing)
 
     def _may_be_held(self, poll: GetPool) -> bool:
-        if not (self._out.allows_holding and self._is_waiting()):
+        if not (self._out.allows_holding and self._hooks.is_waiting()):
             return False
         is_retry = poll == self._latest_poll
         return poll == self.confirmed or not (is_retry or self._out.has_seen_loss)
@@ -215,10 +224,10 @@ class Polls:
 
     def _notice_return(self, now: float) -> None:
         """Calls ``on_return`` if a reply ends a long gap. That matters only in a round with a grace period."""
-        if self._count_request_kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
+        if self._hooks.kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
             self._progress_at = now
             self._reply_due = now
-            self._on_return(now)
+            self._hooks.on_return(now)
 
     def _schedule_next_poll(self, poll: GetPool, reply: PoolReply, now: float, *, held: float) -> None:
         """Counts the seconds for which the poll may have been ``held`` towards the peer's own backoff."""

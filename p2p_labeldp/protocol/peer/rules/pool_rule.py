@@ -27,7 +27,7 @@ from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.peer.rules.channel import ChannelKeys
-from p2p_labeldp.protocol.peer.rules.polls import Polls, PollSchedule
+from p2p_labeldp.protocol.peer.rules.polls import PollHooks, Polls, PollSchedule
 from p2p_labeldp.protocol.peer.rules.report_delivery import ReportDelivery
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
 from p2p_labeldp.protocol.stored_events import AskedFor, Claimed, TookPool
@@ -98,10 +98,12 @@ class PoolRule(ABC):
             reply_seconds=lambda: peer.learner_seconds,
             request=self._make_poll,
             on_reply=self._on_pool_reply,
-            before_send=self._store_claim,
-            is_waiting=self._is_waiting,
-            kinds=self._count_request_kinds,
-            on_return=self._on_return,
+            hooks=PollHooks(
+                before_send=self._store_claim,
+                is_waiting=self._is_waiting,
+                kinds=self._count_request_kinds,
+                on_return=self._on_return,
+            ),
         )
 
         # The progress of the agreement
