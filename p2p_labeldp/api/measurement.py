@@ -173,8 +173,11 @@ def measure(
     )
     request.check_keys(use)
     measuring.check(question, sizes=sizes, jobs=jobs, dask=dask)
-    if has_peers and question.steps not in (0, defaults.steps):
-        warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)
+    if question.steps not in (0, defaults.steps):
+        if has_peers:
+            warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)
+        elif question.kind is not None or question.classes > 2:
+            warn_of_unused("here, because these audits need no umbrella sampling; leave it out", steps=steps)
     if dask is not None and jobs != 1:
         warn_of_unused("with dask, whose workers do the work; leave it out", jobs=jobs)
 

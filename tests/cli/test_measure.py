@@ -73,6 +73,20 @@ def test_stdout_has_only_the_json_object(capsys, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
+@pytest.mark.parametrize(
+    ("choice", "takes_steps"),
+    [((), True), (("--mechanism", "uniform_rr"), False), (("--set", "data.name=iris"), False)],
+)
+def test_steps_that_no_audit_needs_are_not_ignored_in_silence(capsys, tmp_path, choice, takes_steps):
+    asked = ["breast-cancer", "--sizes", "8", "--trials", "400", "--steps", "20000", "--json", "--out", str(tmp_path)]
+    assert main(["measure", *asked, *choice]) == 0
+    out, err = capsys.readouterr()
+    assert (json.loads(out)["rows"][0]["method"] == "umbrella_sampling") == takes_steps
+    assert ("steps has no effect here" in err) != takes_steps
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     asked = ["--quiet", "--sizes", "8", "--steps", "20000"]
     (row,) = json.loads(told(capsys, tmp_path, "--json", *asked).out)["rows"]
