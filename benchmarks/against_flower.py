@@ -7,7 +7,7 @@ Each of Flower's clients has one row of the demo's table, on which it makes one 
 There are two comparisons, and without a name both run:
 
 - ``simulation`` has 455 virtual clients, which Ray runs in one worker process for each core. Beside it run the demo and
-  the packed demo of ``rounds.py``. Flower 1.47 installs Ray only up to Python 3.14.
+  the packed demo of ``rounds.py``, and their floors. Flower 1.47 installs Ray only up to Python 3.14.
 - ``supernodes`` starts a SuperLink and, as soon as that listens, ten SuperNodes and ``flwr run``. They have their
   default settings, without TLS. Beside them runs a round of ten peers, each in its own process.
 
@@ -201,12 +201,13 @@ def end_descendants() -> None:
 def compare(python: Path, comparison: str, runs: int) -> None:
     _, _, ours = COMPARISONS[comparison]
     programs = {"Flower": partial(flower, python, comparison), **{name: partial(rounds.run, name) for name in ours}}
+    programs |= {f"floor of {name}": partial(rounds.floor, name) for name in ours if name in rounds.FLOORS}
     names, times = list(programs), {name: [] for name in programs}
     for turn in range(runs):
         for name in np.roll(names, -turn):
             times[name].append(programs[name]())
     print(f"\nAs a share of the time of Flower's {comparison} in the same turn, median (range) of {runs}:")
-    for name in ours:
+    for name in names[1:]:
         wall, cpu = map(spread, np.divide(times[name], times["Flower"]).T)
         print(f"{name}: {wall} of the wall time, {cpu} of the CPU time", flush=True)
 

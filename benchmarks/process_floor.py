@@ -2,12 +2,12 @@
 
     python benchmarks/process_floor.py PROCESSES MESSAGES SIGNATURES
 
-Each process sends MESSAGES / 2 requests to random others, on a new connection each, as a peer does. Requests and
-replies have 700 bytes and an Ed25519 signature. Each process also verifies SIGNATURES further signatures, which stand
-for the records of its cluster. There is no protocol, no learner, no sealing and no event.
+Each process sends MESSAGES / 2 requests to random processes, on a new connection each, as a peer does. One or two
+processes keep their connections, as those with many peers do. Requests and replies have 700 bytes and an Ed25519
+signature. Each process also verifies SIGNATURES further signatures, which stand for the records of its cluster. There
+is no protocol, no learner, no sealing and no event.
 
-The demo corresponds to ``455 24 54``, and the demo against a malicious learner to ``455 136 82``. Compare the results
-with ``benchmarks/rounds.py demo malicious``, which also includes the start of Python and the training.
+``rounds.py`` has the arguments that correspond to its rounds, and runs this floor after each of them.
 """
 
 import argparse
@@ -40,7 +40,7 @@ async def until_closed(pipe: int) -> None:
 
 
 async def send(ports: list[int]) -> None:
-    connector = aiohttp.TCPConnector(force_close=True)
+    connector = aiohttp.TCPConnector(force_close=len(set(ports)) > 2)
     async with aiohttp.ClientSession(connector=connector, cookie_jar=aiohttp.DummyCookieJar()) as client:
         for port in ports:
             async with client.post(f"http://127.0.0.1:{port}/", data=crypto_sign(BODY, SECRET)) as reply:

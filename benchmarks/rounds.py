@@ -11,6 +11,9 @@ Each name chooses a round, and without a name all of them run:
   they start from a random graph.
 - ``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
 
+The first two and ``malicious`` are followed by their floor, in which bare processes send as many signed requests
+(``process_floor.py``).
+
 ``--beside`` also runs each round with the Python of another environment, such as an earlier release, and prints ratios.
 Each environment uses its own configuration of the demo.
 """
@@ -23,6 +26,7 @@ import signal
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 from p2p_labeldp.results.gossip_spread import GossipResult
 
@@ -37,6 +41,8 @@ ROUNDS = {
     "virtual": TEN_THOUSAND,
     "graph-virtual": [*TEN_THOUSAND, "topology.kind=random_regular"],
 }
+FLOORS = {"demo": (455, 22, 54), "packed": (2, 5000, 0), "malicious": (455, 130, 82)}
+"""The arguments of ``process_floor.py``. The messages include the learner's, as ``message_kinds.py`` counts them."""
 BUSY_LOOPS, STOPPED_SECONDS = 4, 20.0
 
 
@@ -59,6 +65,16 @@ def run(name: str, python: str = sys.executable) -> tuple[float, float]:
     if "gossip" in result:
         print(f"    {GossipResult(**result['gossip'])}")
     print("   ", ", ".join(f"{phase} {seconds:.1f}" for phase, seconds in result["seconds"].items()), flush=True)
+    return took, cpu
+
+
+def floor(name: str) -> tuple[float, float]:
+    """Prints the wall time and CPU time of a round's floor, with the start of Python, and returns them."""
+    began, before = time.monotonic(), cpu_seconds()
+    script = Path(__file__).with_name("process_floor.py")
+    subprocess.check_output([sys.executable, "-Wignore", script, *map(str, FLOORS[name])])
+    took, cpu = time.monotonic() - began, cpu_seconds() - before
+    print(f"floor of {name}: {took:.1f} s, {cpu:.1f} s of CPU", flush=True)
     return took, cpu
 
 
@@ -110,6 +126,8 @@ def main() -> None:
         parser.error(f"the names are {', '.join(known)}")
     for name in filter(ROUNDS.__contains__, names):
         took, cpu = run(name)
+        if name in FLOORS:
+            floor(name)
         if options.beside:
             other_took, other_cpu = run(name, options.beside)
             print(f"    {took / other_took:.2f} of its wall time, {cpu / other_cpu:.2f} of its CPU time")
