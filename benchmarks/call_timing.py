@@ -27,17 +27,17 @@ step differs by more than 1 microsecond, at four standard errors, and every cont
 One run with ``--in-memory 5000`` on a busy computer gave these times in microseconds, with their standard errors:
 
     step           pairs   median        difference       control
-    socket           660  1,363.2      -9.3 +/- 6.1  366 +/- 16.5
-    answer         4,046    491.5      -0.2 +/- 0.8   309 +/- 3.1
-    call           4,763     36.1   0.077 +/- 0.051   295 +/- 0.8
-    reply          4,251     36.5   0.038 +/- 0.073   292 +/- 1.0
-    letter answer  4,358    219.7      -0.1 +/- 0.3   155 +/- 0.7
-    letter calls   4,734    170.8      -0.1 +/- 0.2   217 +/- 1.0
-    letter reply   4,679     25.6   0.021 +/- 0.024   156 +/- 0.4
-    start            985  3,320.4      17.3 +/- 9.4   417 +/- 7.4
-    selection      4,910     19.5  -0.020 +/- 0.015   276 +/- 0.5
-    pool           1,016    276.2       0.3 +/- 0.9   214 +/- 1.8
-    report         1,188    332.5       0.8 +/- 1.2   181 +/- 1.5
+    socket         1,867    792.3       1.5 +/- 2.1   142 +/- 4.5
+    answer         4,100    181.5    -0.05 +/- 0.25   208 +/- 3.4
+    call           4,490     16.5   0.004 +/- 0.025   215 +/- 1.0
+    reply          4,123     22.0  -0.021 +/- 0.065   214 +/- 1.0
+    letter answer  3,601    280.0      -0.1 +/- 0.5   202 +/- 2.2
+    letter calls   3,974    115.1     0.04 +/- 0.19   223 +/- 1.6
+    letter reply   4,123     24.0   0.025 +/- 0.028   156 +/- 1.4
+    start            905  2,230.1      -7.5 +/- 6.7   187 +/- 9.8
+    selection      4,773     10.2   0.012 +/- 0.008   178 +/- 1.2
+    pool             954    152.9      -0.1 +/- 0.6   195 +/- 2.1
+    report         1,177    282.5       1.2 +/- 1.0   203 +/- 2.1
 """
 
 import argparse
