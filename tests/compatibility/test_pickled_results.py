@@ -4,12 +4,12 @@
 ``stored-0.7.0/`` by 36fca79b, in ``stored-0.8.0/`` by 6f36965f, in ``stored-0.9.0/`` by 18a044dd, in
 ``stored-0.10.0/`` by 45e922a0, in ``stored-0.11.0/`` by c332e496, in ``stored-0.12.0/`` by cc590bff, in
 ``stored-0.13.0/`` by 4cc65644, in ``stored-0.14.0/`` by 5b8171f4, in ``stored-0.15.0/`` by 953f436d, and in
-``stored-0.16.0/`` by b62757fd. Never regenerate them.
+``stored-0.16.0/`` by b62757fd. From 0.17.0 on, ``support.record_release`` has written it. Never regenerate them.
 
     NAME.pickle         what the function or method NAME returned; a suffix says how it was called
     error-NAME.pickle   an exception; from 0.15.0 on
     predictions.json    for each model, some rows and what it predicted for them
-    scores.json         for each model, its classes and its ``predict_proba`` of these rows; from 0.16.0 on
+    scores.json         for each model, its classes and its ``predict_proba`` of these rows; only in 0.16.0
     fields.json         the fields that each pickled dataclass had
 
 If a new field makes one of these tests fail, see ``p2p_labeldp/user_io/added_fields.py``.
@@ -39,7 +39,7 @@ from p2p_labeldp.events import Ended, Left
 
 ARCHIVES = {
     version: zipfile.Path(io.BytesIO((Path(__file__).parent / f"stored-{version}/pickles.zip").read_bytes()))
-    for version in (f"0.{minor}.0" for minor in (4, *range(7, 17)))
+    for version in (f"0.{minor}.0" for minor in (4, *range(7, 18)))
 }
 PREDICTIONS = {version: json.loads((files / "predictions.json").read_bytes()) for version, files in ARCHIVES.items()}
 RESULTS = [
@@ -174,7 +174,7 @@ def test_an_accountant_keeps_what_was_spent_and_its_budget(version, epsilon):
     assert json.loads(spent.to_json())["budget"] == [30.0, 1e-5]
 
 
-@pytest.mark.parametrize("version", ["0.15.0", "0.16.0"])
+@pytest.mark.parametrize("version", ["0.15.0", "0.16.0", "0.17.0"])
 def test_a_classifier_and_its_clone_keep_their_parameters(version):
     model = unpickled(version, "classifier-unfitted")
     for same in [model, clone(model)]:

@@ -1,8 +1,9 @@
-"""Relayed rounds that versions 0.14.0 to 0.16.0 have begun are finished, and a simulation of outages can be used.
+"""Relayed rounds that versions 0.14.0 to 0.17.0 have begun are finished, and a simulation of outages can be used.
 
-``stored-0.14.0/`` was written by commit 5b8171f4, ``stored-0.15.0/`` by 953f436d, and ``stored-0.16.0/`` by b62757fd.
-Their keys protect no data. Never regenerate them. Each folder in ``relayed/`` has the state files of a ``MailRound`` of
-four outbound-only peers. Peers 0 and 1 stayed online until they were killed, and the others came for visits.
+``stored-0.14.0/`` was written by commit 5b8171f4, ``stored-0.15.0/`` by 953f436d, ``stored-0.16.0/`` by b62757fd, and
+later ones by ``support.record_release``. Their keys protect no data. Never regenerate them. Each folder in ``relayed/``
+has the state files of a ``MailRound`` of four outbound-only peers. Peers 0 and 1 stayed online until they were killed,
+and the others came for visits.
 
     relayed/joining/    peers 0 to 2 have joined, and peer 3 has yet to come
     relayed/letters/    peers 0 to 2 have spent their labels and posted calls, and peer 3 has not seen its roster
@@ -26,7 +27,7 @@ PEERS = range(4)
 STORED_BY = 130.0  # the time of the latest stored event
 
 
-@pytest.fixture(autouse=True, params=["0.14.0", "0.15.0", "0.16.0"])
+@pytest.fixture(autouse=True, params=["0.14.0", "0.15.0", "0.16.0", "0.17.0"])
 def _stored(request, tmp_path, monkeypatch):
     work_in_copy_of(Path(__file__).with_name(f"stored-{request.param}"), tmp_path, monkeypatch)
 

@@ -1,9 +1,10 @@
-"""Runs, manifests and interrupted rounds of versions 0.3.0 to 0.16.0 can be used.
+"""Runs, manifests and interrupted rounds of versions 0.3.0 to 0.17.0 can be used.
 
 Each ``stored-VERSION/`` was written by that version, commit e2de3da4, e5d9c479, 3129413d, 457a1111, 36fca79b,
-6f36965f, 18a044dd, 45e922a0, c332e496, cc590bff, 4cc65644, 5b8171f4, 953f436d or b62757fd. Its deployed rounds are
-those of ``support.rounds.deployed_rounds`` against a malicious learner, and their keys protect no data. From 0.4.0 on,
-they have a quorum and a day's patience. Those of 0.7.0 use the manifests of 0.6.0. Never regenerate these folders.
+6f36965f, 18a044dd, 45e922a0, c332e496, cc590bff, 4cc65644, 5b8171f4, 953f436d or b62757fd, and from 0.17.0 on with
+``support.record_release``. Its deployed rounds are those of ``support.rounds.deployed_rounds`` against a malicious
+learner, and their keys protect no data. From 0.4.0 on, they have a quorum and a day's patience. Those of 0.7.0 use the
+manifests of 0.6.0. Never regenerate these folders.
 
     run/, updates/            local runs of resampling and of private updates
     round.manifest            a deployed round of resampling at epsilon 1
@@ -19,7 +20,7 @@ import pytest
 from support.rounds.deployed_rounds import SUM, DeployedRound
 from support.rounds.stored_rounds import json_output, resume_round, verified_statuses, work_in_copy_of
 
-VERSIONS = [f"0.{minor}.0" for minor in range(3, 17)]
+VERSIONS = [f"0.{minor}.0" for minor in range(3, 18)]
 
 
 @pytest.fixture(autouse=True, params=VERSIONS)

@@ -1,8 +1,8 @@
-"""A run with the origins of its settings, a sweep and saved measurements of versions 0.11.0 to 0.16.0 can be used.
+"""A run with the origins of its settings, a sweep and saved measurements of versions 0.11.0 to 0.17.0 can be used.
 
 ``stored-0.11.0/`` was written by commit c332e496, ``stored-0.12.0/`` by cc590bff, ``stored-0.13.0/`` by 4cc65644,
-``stored-0.14.0/`` by 5b8171f4, ``stored-0.15.0/`` by 953f436d, and ``stored-0.16.0/`` by b62757fd.
-Never regenerate them.
+``stored-0.14.0/`` by 5b8171f4, ``stored-0.15.0/`` by 953f436d, ``stored-0.16.0/`` by b62757fd, and later ones by
+``support.record_release``. Never regenerate them.
 
     ward.csv, run/                invented rows, and a seeded run on them in clusters of 24, without the column ``bed``
     new.csv, predicted-run.csv    some rows, and what its model predicted for them
@@ -21,7 +21,7 @@ from support.rounds.stored_rounds import check_predictions, json_output, verifie
 
 from p2p_labeldp.cli import main
 
-VERSIONS = ["0.11.0", "0.12.0", "0.13.0", "0.14.0", "0.15.0", "0.16.0"]
+VERSIONS = ["0.11.0", "0.12.0", "0.13.0", "0.14.0", "0.15.0", "0.16.0", "0.17.0"]
 SWEEP = "sweep ward.csv --label outcome --vary epsilon=0.5,2 --seed 1 --jobs 1 --out sweep"
 MEASURE = "measure iris --sizes 4,8 --trials 2000 --seed 1 --jobs 1 --out measure"
 

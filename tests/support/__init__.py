@@ -16,7 +16,8 @@ soak/        programs that run many rounds with faults
 ``depth.py`` gives a sweep its two depths. ``public_names.py`` lists the public interface, for the tests in
 ``compatibility/``. ``quick_tests.py`` finds the tests of a file, for ``make check``. ``few_dots.py`` and
 ``file_times.py`` show the progress and the times of a run. ``seeded_system.py`` seeds private runs.
-``instructions.py`` records the bytecode that a function executes.
+``instructions.py`` records the bytecode that a function executes. ``record_release.py`` writes the files that a
+release stores, for ``compatibility/``.
 
 Fixtures are in the ``conftest.py`` files, where pytest finds them without an import.
 """
