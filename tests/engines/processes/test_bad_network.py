@@ -99,6 +99,7 @@ class TestRounds:
         assert done.result.conditions.outside_proof
 
     @pytest.mark.filterwarnings("ignore:at size 8, the trials may show too few flips")
+    @pytest.mark.filterwarnings("ignore:no check failed, but the interval is too wide")  # it only compares the pools
     def test_an_audit_finds_the_same_pools_on_both_engines(self):
         arguments = {"cluster_size": 8, "pool": 6, "flip_probability": 0.2, "peers": 16, "seed": 0}
         arguments |= depth.choose(usual={"trials": 4}, full={})  # two rounds show that the engines agree
