@@ -29,6 +29,12 @@ def log_factorials(n: int) -> Floats:
     return _log_factorials_up_to(max(8, (n - 1).bit_length() if n else 0))[: n + 1]
 
 
+def log_sum(logs: Floats) -> float:
+    """Returns the logarithm of a sum, from those of its terms. The largest one must be finite."""
+    top = float(logs.max())
+    return top + math.log(float(np.exp(logs - top).sum()))
+
+
 def half_width(variance: float, tail: float) -> float:
     """Returns a margin x for a sum S of independent variables in [0, 1], such that P(S - ES >= x) <= ``tail``.
 

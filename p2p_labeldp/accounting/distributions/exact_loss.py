@@ -13,7 +13,7 @@ from functools import lru_cache
 import numpy as np
 
 from p2p_labeldp.accounting.distributions import branch_and_bound, fair_bits, reported_ones
-from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, log_pmf
+from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, log_pmf, log_sum
 from p2p_labeldp.accounting.distributions.branch_and_bound import TIE, Cluster, Worst
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
@@ -246,11 +246,6 @@ def _largest_log_ratio(cluster: Cluster) -> float:
         return local_epsilon(f)
     m = np.arange(p)
     log_probabilities = log_pmf(p - 1, f, m)[::-1]  # indexed by the number of flipped labels that are one
-    zero = _log_sum(log_probabilities + cluster.reports * np.log1p(-m / p))
-    one = _log_sum(log_probabilities[:-1] + cluster.reports * np.log1p(-(m[:-1] + 1) / p))
+    zero = log_sum(log_probabilities + cluster.reports * np.log1p(-m / p))
+    one = log_sum(log_probabilities[:-1] + cluster.reports * np.log1p(-(m[:-1] + 1) / p))
     return math.log1p((1 - 2 * f) * -math.expm1(one - zero) / (f + (1 - f) * math.exp(one - zero)))
-
-
-def _log_sum(logs: Floats) -> float:
-    top = float(logs.max())
-    return top + math.log(float(np.exp(logs - top).sum()))

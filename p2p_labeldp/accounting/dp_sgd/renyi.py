@@ -22,6 +22,8 @@ import numpy as np
 import numpy.typing as npt
 import scipy  # loads its slow parts at their first use
 
+from p2p_labeldp.accounting.distributions.binomial import log_sum
+
 MAX_ORDER = 10**6
 FRACTIONS_UP_TO = 16
 _FRACTIONAL_ORDERS = tuple(n + x / 10 for n in range(1, FRACTIONS_UP_TO) for x in range(1, 11))
@@ -65,7 +67,7 @@ def _integrate_log_moment(order: float, noise_multiplier: float, sampling_probab
     x = np.arange(-12.0 * z, order + 12.0 * z, step)
     ratio = np.logaddexp(math.log1p(-q), math.log(q) + (2.0 * x - 1.0) / (2.0 * z * z))
     terms = order * ratio - 0.5 * (x / z) ** 2
-    moment = float(scipy.special.logsumexp(terms)) + math.log(step / (z * math.sqrt(2.0 * math.pi)))
+    moment = log_sum(terms) + math.log(step / (z * math.sqrt(2.0 * math.pi)))
     return _clamp_log_moment(moment) * (1.0 + _RELATIVE_ERROR) + _QUADRATURE_ERROR
 
 
@@ -103,6 +105,6 @@ def epsilon(*, noise_multiplier: float, sampling_probability: float, steps: int,
         # Canonne, Kamath, Steinke 2020, proposition 12
         at_order = spent + math.log1p(-1.0 / order) - math.log(delta * order) / (order - 1.0)
         best = min(best, max(0.0, at_order))
-        if order > 64 and spent > best + 1.0:  # divergences grow with the order, and what is added is above -1
+        if order >= 3 and spent > best + 1.0:  # divergences grow with the order; from 3 on, what is added is above -1
             break
     return best

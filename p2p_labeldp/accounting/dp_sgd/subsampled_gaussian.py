@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
 Relation = Literal["replace", "add_or_remove"]
-_CHANGES: dict[Relation, tuple[step_losses.Change, ...]] = {"replace": ("REPLACE",), "add_or_remove": ("REMOVE", "ADD")}
 
 INTERVAL = 1e-4
 """Grid spacing if the largest loss of one step is between 1 and ``RANGE``. It shrinks in proportion below 1."""
@@ -38,6 +37,8 @@ T steps on a grid with spacing d raise epsilon by up to 3 T d^2. So d is at most
 that needs more than the maximum number of points.
 """
 FINE_STEPS = 10_000
+_COARSER = 16
+"""Factor of the spacing for a quick bound. The coarse grid is a part of the fine one, so its epsilon is no smaller."""
 LEAST_DELTA = 1e-12
 """Smallest supported delta. Below it, truncation in dp-accounting makes every epsilon infinite or wrong."""
 CONVOLUTION_ERROR = 2e-16
@@ -85,11 +86,19 @@ class SubsampledGaussian:
         remaining_delta = check_supported_delta(delta) - CONVOLUTION_ERROR * self.steps
         if remaining_delta <= 0:
             return math.inf
-        changes = _CHANGES[relation]
-        if self.sampling_probability == 1:  # adding an example then has the same losses as removing one
-            changes = changes[:1]
-        totals = (loss_grid.repeated_on_own_grid(self._step(change, self._interval), self.steps) for change in changes)
-        return max(float(total.get_epsilon_for_delta(remaining_delta)) for total in totals)
+
+        def epsilon_of(change: step_losses.Change, interval: float) -> float:
+            total = loss_grid.repeated_on_own_grid(self._step(change, interval), self.steps)
+            return float(total.get_epsilon_for_delta(remaining_delta))
+
+        if relation == "replace":
+            return epsilon_of("REPLACE", self._interval)
+        removed = epsilon_of("REMOVE", self._interval)
+        # Without sampling, adding an example has the same losses. With it, they are nearly always smaller, and the
+        # bound from a coarser grid shows that in a fraction of the time.
+        if self.sampling_probability == 1 or epsilon_of("ADD", _COARSER * self._interval) <= removed:
+            return removed
+        return max(removed, epsilon_of("ADD", self._interval))
 
     def losses(self, finest: float | None = None) -> PrivacyLossDistribution:
         """Returns a privacy loss distribution that dominates all steps, for a replaced example.

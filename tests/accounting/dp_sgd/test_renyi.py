@@ -23,6 +23,17 @@ def test_epsilon_equals_that_of_dp_accounting_where_its_orders_suffice(noise, ra
     assert ours == pytest.approx(theirs.get_epsilon(delta), rel=2e-5)
 
 
+@pytest.mark.parametrize("delta", [1e-12, 1e-5, 0.9])
+@pytest.mark.parametrize(("noise", "rate", "steps"), [(0.3, 0.5, 1000), (0.7, 0.01, 20), (2.0, 0.1, 100)])
+def test_the_search_stops_only_where_no_higher_order_is_better(noise, rate, steps, delta, monkeypatch):
+    def epsilon_at(*orders):
+        monkeypatch.setattr(renyi, "ORDERS", orders)
+        return renyi.epsilon(noise_multiplier=noise, sampling_probability=rate, steps=steps, delta=delta)
+
+    orders = [order for order in renyi.ORDERS if order <= 128]
+    assert epsilon_at(*orders) == min(map(epsilon_at, orders))
+
+
 @pytest.mark.parametrize("order", [2, 3, 7, 16])
 def test_the_integral_and_the_sum_agree_at_integers(order):
     for noise, rate in ((0.06, 0.1), (1.0, 0.01), (30.0, 0.5)):
@@ -81,6 +92,7 @@ def test_a_moment_that_is_nan_gives_no_guarantee(monkeypatch):
     usual = renyi.epsilon(noise_multiplier=1.25, sampling_probability=0.1, steps=3, delta=1e-9)
     assert usual < math.inf
     monkeypatch.setattr("scipy.special.logsumexp", lambda _terms: math.nan)
+    monkeypatch.setattr(renyi, "log_sum", lambda _terms: math.nan)
     renyi.log_moment.cache_clear()
     assert renyi.epsilon(noise_multiplier=1.25, sampling_probability=0.1, steps=3, delta=1e-9) == math.inf
     renyi.log_moment.cache_clear()

@@ -33,3 +33,12 @@ def test_a_signed_epsilon_is_that_of_the_library(noise, steps):
     step = from_gaussian_mechanism(noise, sampling_prob=0.01, value_discretization_interval=training._interval)
     theirs = step.self_compose(steps).get_epsilon_for_delta(1e-11 - CONVOLUTION_ERROR * steps)
     assert training.pld_epsilon(1e-11, relation="add_or_remove") == pytest.approx(theirs, rel=1e-7)
+
+
+@pytest.mark.parametrize("sampling", [0.01, 0.999])
+def test_the_larger_loss_counts_whether_the_example_is_added_or_removed(sampling, monkeypatch):
+    training = SubsampledGaussian(noise_multiplier=8.0, sampling_probability=sampling, steps=3)
+    usual = training.pld_epsilon(1e-5, relation="add_or_remove")
+    on_grid, opposite = step_losses.on_grid, {"ADD": "REMOVE", "REMOVE": "ADD"}
+    monkeypatch.setattr(step_losses, "on_grid", lambda z, q, change, spacing: on_grid(z, q, opposite[change], spacing))
+    assert training.pld_epsilon(1e-5, relation="add_or_remove") == usual
