@@ -93,6 +93,7 @@ class LearnerStatus:
         self._rosters: dict[int, Signed] = {}
         self._pooled: set[int] = set()
         self._reports = 0
+        self._percent_of_calls = 0  # the highest so far, because the estimate falls whenever a poll is late
         self._said_last_roster = False
         self._delay: RosterDelay | None = None
         self._said_delay: RosterDelay | None = None
@@ -294,7 +295,10 @@ class LearnerStatus:
             return f"{self._reports:,} of {_number(self._members, 'peer')}"
         counts = []
         if progress is not None:
-            counts.append(f"{progress.work} {100 * progress.done // progress.total} %")
+            percent = 100 * progress.done // progress.total
+            if progress.work == "calls":
+                percent = self._percent_of_calls = max(percent, self._percent_of_calls)
+            counts.append(f"{progress.work} {percent} %")
         if self._pools:
             counts.append(f"pools {len(self._pooled):,} of {self._pools:,}")
         return ", ".join([*counts, f"reports {self._reports:,}"])

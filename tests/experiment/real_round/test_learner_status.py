@@ -105,6 +105,17 @@ def test_every_line_of_a_large_round_fits_one_row_of_compose(start, stamp):
     assert max(map(len, said)) <= LINE_COLUMNS
 
 
+def test_the_share_of_the_calls_never_falls():
+    said = []
+    status = LearnerStatus(DEADLINES, OperatorMessages(say=said.append))
+    status.count_event(signed(0, "malicious"))
+    for now, estimate in ((20, 12), (40, 7), (60, 30)):
+        status.report_progress(now, joined=20, progress=PhaseProgress("calls", estimate, 100))
+    shown = [int(percent) for percent in re.findall(r"calls (\d+) %", "\n".join(said))]
+    assert shown == sorted(shown)
+    assert set(shown) == {12, 30}
+
+
 def test_a_patient_round_that_stands_still_gets_a_line_each_minute_for_an_hour():
     times = []
     status = LearnerStatus(DEADLINES, OperatorMessages(say=lambda _line: times.append(now)), grace_period=86_400)
