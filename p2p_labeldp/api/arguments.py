@@ -16,7 +16,7 @@ from p2p_labeldp.config.origins import KEYS
 from p2p_labeldp.config.wrong_calls import offers_of
 from p2p_labeldp.errors import ConfigurationError, TransportError, check_integer, reworded, warn_caller
 from p2p_labeldp.user_io.plain_values import plain_arguments
-from p2p_labeldp.user_io.remedies import for_python
+from p2p_labeldp.user_io.remedies import for_python, with_options
 from p2p_labeldp.user_io.signatures import signature
 from p2p_labeldp.user_io.unknown_arguments import KeysOfCall
 
@@ -94,8 +94,12 @@ def is_given(value: object) -> bool:
 
 
 def warn_of_unused(reason: str, **arguments: object) -> None:
-    """Warns that those of these arguments that the caller gave have no effect. ``reason`` ends the sentence."""
-    warn_caller((f"{name} has no effect {reason}" for name, value in arguments.items() if is_given(value)), UserWarning)
+    """Warns that those of these arguments that the caller gave have no effect. ``reason`` ends the sentence.
+
+    A command names the options instead.
+    """
+    options = ("--" + name.replace("_", "-") for name, value in arguments.items() if is_given(value))
+    warn_caller((with_options("{} has no effect ", option) + reason for option in options), UserWarning)
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:

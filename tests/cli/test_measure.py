@@ -82,7 +82,7 @@ def test_steps_that_no_audit_needs_are_not_ignored_in_silence(capsys, tmp_path, 
     assert main(["measure", *asked, *choice]) == 0
     out, err = capsys.readouterr()
     assert (json.loads(out)["rows"][0]["method"] == "umbrella_sampling") == takes_steps
-    assert ("steps has no effect here" in err) != takes_steps
+    assert ("--steps has no effect here" in err) != takes_steps
 
 
 @pytest.mark.slow
