@@ -74,6 +74,7 @@ def pytest_asyncio_loop_factories(config, item):
 
 
 FIRST = (
+    "protocol/test_every_restart.py",
     "manual/test_commands.py",
     "end_to_end/test_by_hand.py",
     "end_to_end/test_kills.py",
