@@ -43,8 +43,9 @@ import numpy as np
 from lib import curve_styles
 from lib.frame import Simulation, legend_below
 from p2p_labeldp import config
-from p2p_labeldp.measuring import MeasureSettings, Row, measure
-from p2p_labeldp.measuring.row import plain
+from p2p_labeldp.measuring.computing.one_size import measure
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
+from p2p_labeldp.measuring.row import Row, plain
 from p2p_labeldp.reports.measurements import measured
 
 SEED = 30

@@ -22,9 +22,9 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import peer_source, population_source, table
 from p2p_labeldp.engines.peer_source import NetworkSource
+from p2p_labeldp.engines.processes import check_engine
 from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.measuring.computing import peer_plan, variant_audit
 from p2p_labeldp.measuring.computing.cluster_audit import RELEASES, ClusterAudit, silent
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling

@@ -8,7 +8,6 @@ from typing import Any
 
 import numpy.typing as npt
 
-from p2p_labeldp import measuring
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.chosen_data import Frame, data_arguments
 from p2p_labeldp.api.common_arguments import changes_of, one_value
@@ -22,10 +21,12 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment.configured_data import forgetting_tables
 from p2p_labeldp.experiment.listener import JobListener
 from p2p_labeldp.experiment.request import JobRequest
-from p2p_labeldp.measuring import MeasureSettings, Row, SavedRows
-from p2p_labeldp.measuring.computing import peer_plan, saved_rows, suggested_run
+from p2p_labeldp.measuring.computing import all_sizes, peer_plan, saved_rows, suggested_run
+from p2p_labeldp.measuring.computing.saved_rows import SavedRows
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.output import notes, result_files
 from p2p_labeldp.measuring.result import MeasureResult
+from p2p_labeldp.measuring.row import Row
 from p2p_labeldp.own_code import own_mechanism
 from p2p_labeldp.series.data_names import data_name
 
@@ -172,7 +173,7 @@ def measure(
         keeps_tolerated_loss=suggested_run.TOLERATED_LOSS in request.settings.given,
     )
     request.check_keys(use)
-    measuring.check(question, sizes=sizes, jobs=jobs, dask=dask)
+    all_sizes.check(question, sizes=sizes, jobs=jobs, dask=dask)
     if question.steps not in (0, defaults.steps):
         if has_peers:
             warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)
@@ -211,7 +212,7 @@ def _measure_and_save(
 
         try:
             with listener.measuring(question, sizes, saved):
-                rows = measuring.sweep(
+                rows = all_sizes.sweep(
                     question,
                     sizes=sizes,
                     kept=saved,
@@ -225,7 +226,7 @@ def _measure_and_save(
                 if out is not None:
                     write(rows)
         except KeyboardInterrupt:
-            if out is not None and (finished := measuring.finished(question, sizes=sizes, kept=saved)):
+            if out is not None and (finished := all_sizes.finished(question, sizes=sizes, kept=saved)):
                 with listener.step("drawing the finished sizes"):
                     write(finished)
             raise

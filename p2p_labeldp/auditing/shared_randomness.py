@@ -31,7 +31,7 @@ def repeated_choices(mates: Array, cluster_size: int) -> float:
     rows, columns = _affordable(*mates.shape)
     if columns < 2 or cluster_size < 2:
         return 1.0
-    by_column = np.ascontiguousarray(mates[:rows, :columns].T.astype(np.int32))
+    by_column = np.ascontiguousarray(mates[:rows, :columns].T, dtype=np.min_scalar_type(-cluster_size))
     complete = bool((by_column >= 0).all())
     pair_counts: set[tuple[int, int]] = set()  # agreements of a pair, and rows in which both columns have a choice
     for distance in range(1, columns):
@@ -72,10 +72,11 @@ def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
     """
     if lag >= mates.size or cluster_size < 2:
         return 1.0
-    later = mates[lag:].astype(np.int64)
-    earlier = mates[:-lag].astype(np.int64)
-    differences = (later - earlier)[(later >= 0) & (earlier >= 0)] % cluster_size
-    counts = np.bincount(differences, minlength=cluster_size)
+    differences = np.subtract(mates[lag:], mates[:-lag], dtype=np.int64)
+    if mates.min() < 0:
+        differences = differences[(mates[lag:] >= 0) & (mates[:-lag] >= 0)]
+    differences += cluster_size
+    counts = np.bincount(differences, minlength=2 * cluster_size).reshape(2, -1).sum(axis=0)  # faster than modulo
     uniform = np.full(cluster_size, 1.0 / cluster_size)
     equal = p_values.binomial(int(counts[0]), int(counts.sum()), 1.0 / cluster_size)
     return p_values.bonferroni((equal, p_values.multinomial(counts, uniform)))

@@ -6,13 +6,10 @@
 - ``output/``: the printed tables, the figures and the files
 - ``result``: what the function returns, which is the record with methods that show it
 
-The function is in ``api/measurement.py``, and the command in ``cli/measure.py``.
+The function is in ``api/measurement.py``, and the command in ``cli/measure.py``. This module imports nothing from
+``computing/``, so that ``audit`` and ``report`` can use a part of the package without loading all that trains models.
 """
 
-from p2p_labeldp.measuring.computing.all_sizes import check, finished, sweep
-from p2p_labeldp.measuring.computing.one_size import measure
-from p2p_labeldp.measuring.computing.saved_rows import SavedRows
-from p2p_labeldp.measuring.computing.settings import MeasureSettings, planned_flip
 from p2p_labeldp.measuring.row import Row
 
-__all__ = ["MeasureSettings", "Row", "SavedRows", "check", "finished", "measure", "planned_flip", "sweep"]
+__all__ = ["Row"]

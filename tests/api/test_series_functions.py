@@ -4,9 +4,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from p2p_labeldp import ConfigurationError, compare, comparing, measure, measuring
+from p2p_labeldp import ConfigurationError, compare, comparing, measure
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import kmeans_clusters
+from p2p_labeldp.measuring.computing import all_sizes
 
 pytestmark = pytest.mark.medium
 
@@ -17,7 +18,7 @@ class Begun(BaseException):
 
 @pytest.mark.parametrize(("name", "largest"), [("breast-cancer", 1024), ("cluster-sizes", 512)])
 def test_measure_has_the_sizes_the_trials_and_the_steps_of_the_command(name, largest, monkeypatch, tmp_path):
-    monkeypatch.setattr(measuring, "sweep", work := Mock(side_effect=Begun))
+    monkeypatch.setattr(all_sizes, "sweep", work := Mock(side_effect=Begun))
     with pytest.raises(Begun):
         main(["measure", name, "--quiet", "--out", str(tmp_path)])
     with pytest.raises(Begun):

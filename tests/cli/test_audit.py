@@ -156,6 +156,14 @@ def test_bad_input_is_one_line_and_status_2(capsys, more, line):
 
 
 @pytest.mark.slow
+def test_an_audit_loads_nothing_that_trains_models():
+    code = "import sys, p2p_labeldp.api.audits; print('p2p_labeldp.experiment' in sys.modules)"
+    root = str(Path(p2p_labeldp.__file__).parents[1])
+    printed = subprocess.check_output([sys.executable, "-c", code], env={**os.environ, "PYTHONPATH": root}, text=True)
+    assert printed == "False\n"
+
+
+@pytest.mark.slow
 def test_help_and_refusals_import_nothing_slow():
     code = """
 import sys

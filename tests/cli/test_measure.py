@@ -163,7 +163,7 @@ def test_only_the_quick_configuration_has_other_defaults(tmp_path, monkeypatch, 
     def sweep(settings, *, sizes, **_others):
         raise SweepBeganError(settings.config.mechanism.flip_probability, sizes, settings.trials, settings.steps)
 
-    monkeypatch.setattr("p2p_labeldp.measuring.sweep", sweep)
+    monkeypatch.setattr("p2p_labeldp.measuring.computing.all_sizes.sweep", sweep)
     with pytest.raises(SweepBeganError) as began:
         main(["measure", *arguments, "--out", str(tmp_path)])
     assert began.value.args == expected

@@ -18,7 +18,7 @@ from support.rounds.stored_rounds import check_predictions, json_output, work_in
 
 from p2p_labeldp import __version__, load
 from p2p_labeldp.auditing.caveats import FEW_FLIPS
-from p2p_labeldp.measuring import MeasureSettings
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.row import from_line, to_line
 
 

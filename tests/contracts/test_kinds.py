@@ -20,13 +20,14 @@ from p2p_labeldp import (
     config,
     experiment,
     measure,
-    measuring,
     mechanisms,
     release_labels,
     simulate,
 )
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError
+from p2p_labeldp.measuring.computing import one_size
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -351,10 +352,10 @@ def test_a_users_mechanism_gets_copies_and_only_its_labels_come_out():
 
 
 def test_a_pickled_mechanism_needs_no_file(tmp_path):
-    question = measuring.MeasureSettings(config=config.load("breast-cancer"), mechanism="mine.py:Mine", trials=10)
+    question = MeasureSettings(config=config.load("breast-cancer"), mechanism="mine.py:Mine", trials=10)
     sent = pickle.dumps((own_mechanism.kind_of("mine.py:Mine"), question))
     (tmp_path / "work" / "mine.py").unlink()
     own_mechanism._module.cache_clear()
     kind, question = pickle.loads(sent)
     assert kind.create(num_classes=2, epsilon=0.5).epsilon == 0.5
-    assert measuring.measure(question, 1000).claim == CLAIM
+    assert one_size.measure(question, 1000).claim == CLAIM

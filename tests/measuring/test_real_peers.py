@@ -13,8 +13,8 @@ from p2p_labeldp import config
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines import peer_source
 from p2p_labeldp.events import Accepted
-from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import peer_plan, saved_rows
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.output import captions, figures, result_files
 from p2p_labeldp.measuring.result import MeasureResult
 from p2p_labeldp.measuring.row import from_line

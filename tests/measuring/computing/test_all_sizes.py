@@ -6,10 +6,12 @@ import sys
 import msgspec
 import pytest
 
-from p2p_labeldp import config, measuring
+from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.measuring import MeasureSettings, sweep
+from p2p_labeldp.measuring.computing import all_sizes
+from p2p_labeldp.measuring.computing.all_sizes import sweep
 from p2p_labeldp.measuring.computing.saved_rows import NAME, opened
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.row import from_line, to_line
 
 CONFIG = config.from_mapping({"data": {"name": "breast-cancer"}, "mechanism": {"flip_probability": 0.1}})
@@ -21,9 +23,9 @@ SIZES = [3, 8, 5]
 def measured(monkeypatch):
     """The sizes that are measured, in order."""
     sizes = []
-    measure = measuring.sweep.__globals__["measure"]
-    monkeypatch.setitem(
-        measuring.sweep.__globals__,
+    measure = all_sizes.measure
+    monkeypatch.setattr(
+        all_sizes,
         "measure",
         lambda question, size, *rest: sizes.append(size) or measure(question, size, *rest),
     )

@@ -7,8 +7,8 @@ from msgspec.structs import replace
 from support import depth
 
 from p2p_labeldp import config, measure
-from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import one_size
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.measuring.output import printed_answer
 from p2p_labeldp.measuring.row import to_line
 from p2p_labeldp.reports.terminal.layout import TextTable

@@ -4,11 +4,11 @@ import os
 
 import pytest
 
-from p2p_labeldp import config, measuring
+from p2p_labeldp import config
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.measuring import MeasureSettings
-from p2p_labeldp.measuring.computing import effort
+from p2p_labeldp.measuring.computing import all_sizes, effort
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 from p2p_labeldp.runtime.processes import machine_limits
 
 
@@ -30,7 +30,7 @@ def test_the_note_precedes_the_work(capsys, monkeypatch, tmp_path, options, idle
         raise ConfigurationError("the work begins")
 
     monkeypatch.setattr(machine_limits, "idle_cores", lambda: idle_cores)
-    monkeypatch.setattr(measuring, "sweep", stop)
+    monkeypatch.setattr(all_sizes, "sweep", stop)
     main(["measure", *options.split(), "--out", str(tmp_path / "out")])
     notes, begins, _ = capsys.readouterr().err.partition("the work begins")
     assert begins

@@ -10,7 +10,8 @@ from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.measuring import MeasureSettings, measure, planned_flip
+from p2p_labeldp.measuring.computing.one_size import measure
+from p2p_labeldp.measuring.computing.settings import MeasureSettings, planned_flip
 from p2p_labeldp.measuring.output import printed_answer
 from p2p_labeldp.measuring.row import from_line, to_line
 

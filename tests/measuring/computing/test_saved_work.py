@@ -9,8 +9,8 @@ from support.bugs import planted_faults
 from p2p_labeldp import config, measure
 from p2p_labeldp.experiment import fitted_clusters, training
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.measuring import MeasureSettings
 from p2p_labeldp.measuring.computing import one_size
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 
 pytestmark = pytest.mark.usefixtures("two_accuracy_runs")
 

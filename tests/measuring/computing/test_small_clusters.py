@@ -8,8 +8,9 @@ from support.bugs import faulty_peers
 import p2p_labeldp
 from p2p_labeldp import config
 from p2p_labeldp.engines.peer_source import NetworkSource
-from p2p_labeldp.measuring import MeasureSettings, measure
 from p2p_labeldp.measuring.computing import saved_rows, small_clusters
+from p2p_labeldp.measuring.computing.one_size import measure
+from p2p_labeldp.measuring.computing.settings import MeasureSettings
 
 SMALL = {"cluster_size": 8, "flip_probability": 0.25, "engine": "virtual", "peers": 48}
 
