@@ -160,7 +160,7 @@ class _Stops:
         self.stop("optional.updates.experiment:play", self.local_updates)
         self.stop("comparing.result:run_trials", self.comparison)
         self.stop("comparing.curves_result:run_trials", self.comparison)
-        self.watch("measuring:sweep", self.all_sizes)
+        self.watch("measuring.computing.all_sizes:sweep", self.all_sizes)
         self.stop("measuring.computing.all_sizes:measure", self.measurement)
         self.stop("measuring.computing.cluster_audit:ClusterAudit.of_resampling", self.audit)
         self.stop("measuring.computing.cluster_audit:ClusterAudit.of_stated", self.audit_of_mechanism)
