@@ -7,7 +7,7 @@
 - ``result``: what the function returns, which is the record with methods that show it
 
 The function is in ``api/measurement.py``, and the command in ``cli/measure.py``. This module imports nothing from
-``computing/``, so that ``audit`` and ``report`` can use a part of the package without loading all that trains models.
+``computing/``, so that ``audit`` can use a part of the package without loading all that trains models.
 """
 
 from p2p_labeldp.measuring.row import Row
