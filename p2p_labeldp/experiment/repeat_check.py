@@ -28,7 +28,7 @@ from p2p_labeldp.user_io.remedies import with_options
 
 _OWN_NOTE = "the mechanism is "  # a result names a user's class and the digest of its source in such a note
 _MISLED_BY_ROUNDING = ("0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0")
-_SAME_RESULTS = (*_MISLED_BY_ROUNDING, "0.15.0", "0.16.0", __version__)
+_SAME_RESULTS = (*_MISLED_BY_ROUNDING, "0.15.0", "0.16.0", "0.17.0", __version__)
 """The versions that compute the same from a table, apart from which rows are equal, and how these are divided."""
 _OF_ROUNDING = "the clusters differ from those of the saved run, because its version was misled by rounding errors"
 

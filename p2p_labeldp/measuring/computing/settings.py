@@ -38,10 +38,10 @@ TRIALS = 1_000_000
 _SMALL_SIZE = 64  # up to here, it takes all trials to notice that one round in 512 reports the true labels
 _AUDITED_LABELS = 32 * TRIALS  # of each larger size; the cost, and the power against a wrong flip rate, follow them
 _ATTACKED_LABELS = 128 * TRIALS  # the same for a user's class with ``sample``
-_JOINING_VERSIONS = ("0.15.0", "0.16.0", __version__)  # earlier ones told rows apart by mere rounding errors
+_JOINING_VERSIONS = ("0.15.0", "0.16.0", "0.17.0", __version__)  # earlier ones told rows apart by mere rounding errors
 _DIVIDING_VERSIONS = ("0.14.0", *_JOINING_VERSIONS)  # earlier ones left equal rows in one cluster, whatever its size
 _SAME_AUDITS = ("0.11.0", "0.12.0", "0.13.0", *_DIVIDING_VERSIONS)
-_LEARNING_VERSIONS = ("0.16.0", __version__)  # earlier ones attacked a user's mechanism as if it were resampling
+_LEARNING_VERSIONS = ("0.16.0", "0.17.0", __version__)  # earlier ones attacked a user's mechanism as if it were resampling
 _LEAST_TRIALS = 20_000  # a fault that affects only a few rounds needs rounds, however many labels they have
 
 
