@@ -25,7 +25,7 @@ from p2p_labeldp.runtime.address import Address, format_address
 from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.runtime.sockets.http.client import Refused
-from p2p_labeldp.runtime.waiting import GONE_SECONDS, QUIET_SECONDS, idle_backoff
+from p2p_labeldp.runtime.waiting import GONE_SECONDS, LOSS_SECONDS, retry_backoff
 
 RETRY_SECONDS = 0.5, 4.0  # initial and maximum retry interval; hundreds of peers can wait for a round
 RETRY_GROWTH = 1.1  # small, so that a peer that has started just before its learner joins without a long pause
@@ -107,7 +107,7 @@ async def fetch_manifest(
     began = loop.time()
     end = began + patience
     # A peer that has no round yet keeps asking every few seconds for a while, because joining can be short.
-    slow_from = began + (QUIET_SECONDS if resuming else GONE_SECONDS)
+    slow_from = began + (LOSS_SECONDS if resuming else GONE_SECONDS)
     body = wire.encode(request)
     last_error: Exception | None = None
     pause, longest = RETRY_SECONDS
@@ -133,7 +133,7 @@ async def fetch_manifest(
             last_error = None  # an earlier request may have been lost, but now the learner answers
         tell(str(last_error or _NO_ROUND))
         spread = pause * (0.5 + random.random())  # noqa: S311  spreads the requests of many peers
-        await asyncio.sleep(spread + idle_backoff(loop.time() - slow_from + QUIET_SECONDS))
+        await asyncio.sleep(spread + retry_backoff(loop.time() - slow_from + LOSS_SECONDS))
         pause = min(RETRY_GROWTH * pause, longest)
     raise PeerUnreachable(f"the learner sent no manifest in {patience:g} s: {last_error or _NO_ROUND}") from last_error
 
@@ -185,5 +185,5 @@ async def _retry_until_final_reply(
                 return None
         except TransportError:
             pass
-        await asyncio.sleep(RETRY_SECONDS[0] + idle_backoff(loop.time() - began))
+        await asyncio.sleep(RETRY_SECONDS[0] + retry_backoff(loop.time() - began))
     raise PeerUnreachable("the learner did not describe its features")

@@ -78,7 +78,7 @@ async def is_reached(
             if (fault := describe_remote_fault(exc)) is not None:
                 faults.say(f"CallBack to the learner failed: {fault}")
         with suppress(TimeoutError):
-            await asyncio.wait_for(host.reached.wait(), max(pause, waiting.idle_backoff(loop.time() - began)))
+            await asyncio.wait_for(host.reached.wait(), max(pause, waiting.retry_backoff(loop.time() - began)))
         pause = min(2 * pause, longest)
         if promised_at is None or host.reached.is_set():
             continue

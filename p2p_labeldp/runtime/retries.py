@@ -11,12 +11,14 @@ interval* (``RetryPolicy.beat``):
     is unanswered, like all others                                 after the retry timeout: see ``silence``
 
 A sender of many requests can use exponential backoff, so that dead parties do not keep it busy. In a round with a grace
-period, the retry interval itself grows while no request gets a final reply (``waiting``). In the end each tick retries
-only one request, as a probe. As soon as one has its reply, all others are retried at the usual interval again.
+period, the retry interval itself grows once all recipients have been silent for long (``waiting.retry_backoff``). In
+the end each tick retries only one request, as a probe. As soon as one has its final reply, all others are retried at
+the usual interval again. A temporary refusal is no silence: the sender then waits for its recipient, and asks again as
+rarely as any party that waits (``waiting.backoff``). If that attempt is lost, it is retried soon.
 
 The last request of a sender cannot be overtaken, and its recipient may be gone before the retry timeout. Such a request
 can be repeated once early, like TCP's *tail loss probe*. Its other attempts keep their times, so a busy recipient gets
-only one request more.
+only one request more. A sender that has seen loss goes on with such probes until its retry timeout.
 
 These times count from the moment when an attempt leaves the send queue of its process (``outgoing``). Until then it is
 never retried. And while the sender has used up its quota of that queue, it makes no further attempt, and its alarm is
@@ -45,7 +47,7 @@ WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of an attempt; a late r
 _OVERDUE_FACTOR = 1.5  # multiple of the round-trip time; a reply that is only a little slower is not lost
 _MAX_OPEN_ATTEMPTS = 3  # an attempt times out after this many retry delays, because it holds a connection
 BACKOFF_FACTOR = 1.25  # per lost attempt; small, because a lossy link needs a dozen attempts in one phase
-_QUICK_ATTEMPTS = 12  # after so many losses the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
+_QUICK_ATTEMPTS = 12  # further ones are rarer, as the other party may be gone; at 20 % loss, 1 in 200,000 needs more
 
 type Try = tuple[Address, Message, Continuation]
 """One attempt: its recipient, its message, and the callback for its result, unless the request has ended by then."""
@@ -74,9 +76,9 @@ class RetryPolicy:
         until: Time at which all attempts time out. On the last tick before it, every request is retried.
         at_once: Maximum number of requests in flight. Those whose next attempt is due do not count.
         max_backoff: Cap of the backoff after failed, refused and overtaken attempts, in seconds. Default: no backoff.
-        kinds: Number of kinds of requests that the sender retries, which share the rate of ``waiting.idle_backoff``.
+        kinds: Number of kinds of requests that the sender retries, which share the rate of ``waiting.retry_backoff``.
             With 0, as in a round without a grace period, the retry interval never grows.
-        tail_probe: Seconds after which an unanswered first attempt is repeated once, between the ticks. It is for a
+        tail_probe: Seconds after which an unanswered first attempt is repeated, between the ticks. It is for a
             single request. Default: no such repeat.
         mail: That of the manifest, with which the retry interval can grow further (``waiting.long_backoff``).
     """
@@ -97,6 +99,7 @@ class _RetriedRequest:
     attempts: int = 0  # since its last reply
     first_at: float = 0.0  # when the first of these attempts was sent
     last_at: float = 0.0
+    unanswered_since: float = math.inf  # like ``first_at``, but attempts that failed in the send queue count too
     backoff: float = 0.0  # delay after its latest failure or refusal
     not_before: float = 0.0
     hurried_at: float = -math.inf  # when an attempt was last sent between two ticks
@@ -126,14 +129,13 @@ class Retries:
         self._due: deque[_RetriedRequest] = deque()
         self._in_flight: set[_RetriedRequest] = set()  # requests whose last attempt can still be answered in time
         self._queued: set[_RetriedRequest] = set()  # requests whose last attempt is still in the send queue
-        self._failed: dict[
-            _RetriedRequest, None
-        ] = {}  # requests whose last attempt has ended, and that wait for a tick
+        self._failed: dict[_RetriedRequest, None] = {}  # their last attempt has ended, and they wait for a tick
         self._alarm_is_paused = False  # whether the alarm is off until there is room in the send queue
         self._has_skipped_tick = False  # whether the latest tick found no room there
         self._answered_attempt_at = -math.inf  # when the latest answered attempt was sent
         self._reply_seconds = 0.0  # smoothed round-trip time
         self._progress_at = 0.0
+        self._rests_until = 0.0  # the end of the backoff, before which only requests that may be lost are retried
 
     def add(self, make: Callable[[], Try | None], now: float) -> Callable[[float], None]:
         """Starts a request. ``make`` returns each attempt, or None if the request is no longer needed.
@@ -154,13 +156,16 @@ class Retries:
 
     def note_progress(self, now: float) -> None:
         """Returns to the usual retry interval, because unresponsive parties may be back."""
-        self._progress_at = now
+        self._progress_at = self._rests_until = now
         self._machine.hasten_alarm(self._alarm, now + self._retry_interval)
 
-    def _idle_backoff(self, now: float) -> float:
-        waited = now - self._progress_at
-        usual = waiting.idle_backoff(waited, kinds=self._policy.kinds)
-        return max(usual, waiting.long_backoff(waited, mail=self._policy.mail)) if self._policy.mail else usual
+    def _backoff(self, now: float) -> float:
+        return waiting.backoff(now - self._progress_at, kinds=self._policy.kinds, mail=self._policy.mail)
+
+    def _may_be_lost(self, request: _RetriedRequest, now: float) -> bool:
+        """Whether a request is unanswered, and its recipient's silence is too short for a backoff."""
+        silence = now - max(request.unanswered_since, self._progress_at)
+        return silence >= 0 and not waiting.retry_backoff(silence, kinds=self._policy.kinds, mail=self._policy.mail)
 
     def _cancel_backoff(self, request: _RetriedRequest, now: float) -> None:
         """Cancels a request's backoff. If the next tick is far away, it retries at once, but only once per tick.
@@ -171,7 +176,7 @@ class Retries:
         request.backoff = request.not_before = 0.0
         if request.transit is not Transit.SENT:
             return
-        if 0 < self._idle_backoff(now) <= now - request.hurried_at and self._open.get(request) is False:
+        if 0 < self._backoff(now) <= now - request.hurried_at and self._open.get(request) is False:
             request.hurried_at = now
             self._make_due(request)
             self._send_due(now)
@@ -203,28 +208,47 @@ class Retries:
         self._alarm_is_paused = self._has_skipped_tick = not self._has_room_in_queue
         if self._alarm_is_paused:
             return
-        self._machine.set_alarm(self._alarm, now + max(self._retry_interval, self._idle_backoff(now)))
+        self._machine.set_alarm(self._alarm, now + self._retry_interval)
         is_last = now + self._retry_interval > self._policy.until
         overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_attempt_at(one))]
         # A deferred attempt frees its slot like a lost one, so that a dead host cannot stall the sender.
         self._in_flight.difference_update(one for one in overdue if one.transit is Transit.SET_ASIDE)
         overdue = [one for one in overdue if one.transit is Transit.SENT]
-        if self._policy.kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
-            overdue = sorted(overdue, key=lambda request: request.last_at)[:1]
-        for request in overdue:
+        for request in self._not_backing_off(overdue, now):
             self._make_due(request)
         self._send_due(now)
+        if now >= self._rests_until:
+            self._rests_until = now + self._backoff(now)
+        is_resting = self._rests_until > now + self._retry_interval
+        if is_resting and self._open and not any(self._may_be_lost(one, now) for one in self._open):
+            self._machine.set_alarm(self._alarm, self._rests_until)
+
+    def _not_backing_off(self, overdue: list[_RetriedRequest], now: float) -> list[_RetriedRequest]:
+        """Returns the requests that may be lost, and when a backoff ends also the others, or at last one of them."""
+        is_slow = self._policy.kinds and now >= self._progress_at + waiting.SLOW_SECONDS
+        if now >= self._rests_until and not is_slow:
+            return overdue
+        lost = [one for one in overdue if self._may_be_lost(one, now)]
+        if now < self._rests_until:
+            return lost
+        others = (one for one in overdue if not self._may_be_lost(one, now))
+        return lost + sorted(others, key=lambda request: request.last_at)[:1]
 
     def _next_attempt_at(self, request: _RetriedRequest) -> float:
-        return (
-            request.last_at + self._delay_after_attempt(request) if request in self._in_flight else request.not_before
-        )
+        if request in self._in_flight:
+            return request.last_at + self._delay_after_attempt(request)
+        return request.not_before
 
     def _delay_after_attempt(self, request: _RetriedRequest) -> float:
-        if self._answered_attempt_at >= request.first_at and request.attempts <= _QUICK_ATTEMPTS:
+        if self._answered_attempt_at < request.first_at:
+            return silence(request.attempts, self._retry_timeout)
+        if request.attempts <= _QUICK_ATTEMPTS:
             grown = min(self._policy.max_backoff, self._retry_interval * BACKOFF_FACTOR ** (request.attempts - 1))
-            return max(self._retry_interval, grown, _OVERDUE_FACTOR * self._reply_seconds)
-        return silence(request.attempts, self._retry_timeout)
+        elif request.last_at - request.first_at < waiting.LOSS_SECONDS:
+            grown = min(waiting.PAUSE_SECONDS, self._retry_timeout)
+        else:
+            return self._retry_timeout
+        return max(self._retry_interval, grown, _OVERDUE_FACTOR * self._reply_seconds)
 
     @property
     def _has_room_in_queue(self) -> bool:
@@ -252,6 +276,7 @@ class Retries:
             request.first_at = now
         request.attempts += 1
         request.last_at = now
+        request.unanswered_since = min(request.unanswered_since, now)
         self._open[request] = False
         self._in_flight.add(request)
 
@@ -283,6 +308,8 @@ class Retries:
         on_result = partial(self._handle_result, _OpenAttempt(request, then, sent_at=now))
         until = min(self._policy.until, now + self._retry_timeout)
         self._machine.send(to, message, on_result, now, until, WAIT_SECONDS)
+        if self._machine.has_seen_loss:
+            self._plan_tail_probe(request, now)
 
     def _handle_move(self, open_attempt: _OpenAttempt, transit: Transit, now: float) -> None:
         """Restarts the timeout of an attempt, and gives its slot in the queue to the next one."""
@@ -326,6 +353,7 @@ class Retries:
             self._reply_seconds = ((self._reply_seconds or now - sent_at) + now - sent_at) / 2
             self._answered_attempt_at = max(self._answered_attempt_at, sent_at)
             request.attempts = 0
+            request.unanswered_since = math.inf
             if is_final(reply):
                 self._close_request(request)
                 self.note_progress(now)

@@ -12,6 +12,10 @@ Three timeouts decide how a party waits. Each counts from the last progress that
     SLOW_SECONDS      sends at most two requests a minute                  says for whom it waits
     GONE_SECONDS      -                                                    goes on without many, where it can
 
+That backoff is for asking again after a reply without news. A request without any reply is a different matter, because
+the news may be there already. **All retries follow one rule, and back off only by the silence of their recipient**
+(``retry_backoff``). So a lost request is repeated soon, however long its sender has waited before.
+
 In a round with relaying, a member may be away for ``mail`` seconds, which can be days. Two requests a minute would then
 be tens of thousands, and would save hardly any time. So after ``GONE_SECONDS`` the interval grows further, up to a
 fixed fraction of ``mail`` (``long_backoff``). Peers that are all online never wait that long between two steps.
@@ -23,7 +27,9 @@ No guarantee depends on these timeouts. They depend only on what the learner cou
 """
 
 QUIET_SECONDS = 30.0  # a busy computer can stall this long; also the longest mean interval between requests
+LOSS_SECONDS = 60.0  # about 15 attempts; where 40 % of the messages are lost, one request in 1,000 needs more
 SLOW_SECONDS = 120.0  # time for about twenty attempts over a link that loses 40 % of its messages
+REBOOT_SECONDS = 600.0  # a server can take several minutes to restart
 GONE_SECONDS = 900.0  # enough to replace a container, or to start the next one by hand
 PATIENCE_SECONDS = 86_400  # of real parties by default, so that a person can repair what has failed overnight
 
@@ -56,6 +62,19 @@ def long_backoff(waited: float, *, mail: float, after: float = GONE_SECONDS) -> 
     It is 0 in a round without relaying.
     """
     return min(max(waited - after, 0.0) * _LONG_BACKOFF_GROWTH, mail / POLLS_IN_AN_ABSENCE)
+
+
+def backoff(waited: float, *, kinds: int = 1, mail: float = 0.0) -> float:
+    """Returns the longer of ``idle_backoff`` and ``long_backoff``."""
+    return max(idle_backoff(waited, kinds=kinds), long_backoff(waited, mail=mail))
+
+
+def retry_backoff(silence: float, *, kinds: int = 1, mail: float = 0.0) -> float:
+    """Returns the minimum interval between two attempts of a request whose recipient has been silent for so long.
+
+    The silence counts from the first attempt without a reply. It means nothing until loss no longer explains it.
+    """
+    return backoff(silence, kinds=kinds, mail=mail) if silence >= LOSS_SECONDS else 0.0
 
 
 def quiet_timeout(waited: float) -> float:

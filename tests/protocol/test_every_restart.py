@@ -7,30 +7,14 @@ which it does after 30 s of silence if the others are enough.
 from functools import cache, partial
 
 import pytest
-from msgspec.structs import replace
 from support import depth
-from support.rounds.every_restart import PEERS, SIZE, LabelRound, UpdateRun
+from support.rounds.every_restart import PEERS, SIZE, LabelRound, UpdateRun, parameters
 from support.rounds.recorded_round import THE_LEARNER
-from support.rounds.round_setup import CLASSES, clusters_on_a_line
 
-from p2p_labeldp.protocol.manifest import Deadlines, Masking
+from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.peer.rules.curious_learner_rule import CuriousLearnerRule
 from p2p_labeldp.protocol.peer.rules.pool_rule import PoolRule
-from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
 
-PARAMETERS = RoundParameters(
-    classes=CLASSES,
-    clustering=clusters_on_a_line(1),
-    target_epsilon=None,
-    flip_probability=0.25,
-    tolerated_loss=0.25,
-    minimum_size=3,
-    deadlines=Deadlines(join=30.0, exchange=60.0, closing=80.0, report=100.0),
-    gossip_period=1.0,
-    study=False,
-    quorum=SIZE,
-)
 RULES = {
     "malicious": {},
     "curious": {"adversary": "curious"},
@@ -40,12 +24,6 @@ RULES = {
         "flip_probability": None,
     },
 }
-
-
-def parameters(patience=PATIENCE_SECONDS, **changes):
-    return replace(PARAMETERS, **changes).with_grace_period(patience, keep_join=False)
-
-
 USUAL_ROUNDS = {
     **{rule: partial(LabelRound, parameters(**changes)) for rule, changes in RULES.items()},
     "no ports": partial(LabelRound, parameters(mail=120), without_port=SIZE),
@@ -111,7 +89,7 @@ def faults_of(round_name, restart, moments):
     """Returns the faults after each of the moments that has any, by the moment and what has happened at it."""
     faults = {}
     for moment in moments:
-        played = ROUNDS[round_name](RESTARTS[restart], moment, moved="new address" in restart).play()
+        played = ROUNDS[round_name]({moment: RESTARTS[restart]}, moved="new address" in restart).play()
         if found := played.faults():
             faults[moment, played.steps[moment]] = found
     return faults
@@ -151,11 +129,11 @@ def test_peers_that_do_not_store_their_claims_lose_reports(round_name, monkeypat
     monkeypatch.setattr(PoolRule, "_store_claim", lambda *_: None)
     monkeypatch.setattr(PoolRule, "may_be_late", False)
     steps = [step.what for step in ROUNDS[round_name]().play().steps]
-    played = ROUNDS[round_name](of_all(1.0, 1.0, 1.0, 1.0, 10.0), steps.index("Persist Pooled")).play()
+    played = ROUNDS[round_name]({steps.index("Persist Pooled"): of_all(1.0, 1.0, 1.0, 1.0, 10.0)}).play()
     assert any("label spent" in fault for fault in played.faults())
 
 
-def test_peers_that_do_not_catch_up_lose_reports(monkeypatch):
+def test_peers_that_may_not_be_late_lose_reports(monkeypatch):
     moment = [step.what for step in steps_of("curious")].index("Send Call")
     monkeypatch.setattr(CuriousLearnerRule, "may_be_late", False)
     assert faults_of("curious", "reboot", [moment])

@@ -13,7 +13,7 @@ from p2p_labeldp.network.manifest_request import fetch_manifest
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Done, GetManifest, ManifestReply, Refusal
 from p2p_labeldp.protocol.peer.state import Participant
-from p2p_labeldp.runtime import retries
+from p2p_labeldp.runtime import retries, waiting
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.retries import Retries, RetryPolicy
@@ -93,10 +93,30 @@ def test_a_failed_request_goes_before_later_ones_although_the_send_queue_is_alwa
 def test_a_member_that_is_gone_gets_few_tries_and_holds_few_connections():
     driver = Requests(2)
     driver.answer(driver.tries(1)[0], Done(), 0.1)
-    moments = [0, *driver.moments(0, until=60)]
-    assert moments == [*range(13), 22, 32, 42, 52]
+    moments = [0, *driver.moments(0, until=90)]
+    assert moments == [*range(13), *range(16, 61, 4), 70, 80, 90]  # for a minute, its silence may be loss
     ends = [(at, at + send.timeout) for at, send in zip(moments, driver.tries(0), strict=True)]
-    assert max(sum(at <= now < end for at, end in ends) for now in range(60)) <= 4
+    assert max(sum(at <= now < end for at, end in ends) for now in range(90)) <= 4
+
+
+def refused_for_ten_minutes():
+    """Returns the driver of a request that has been refused for the moment, whenever it was sent."""
+    driver = Requests(1, kinds=1, patience=3.0)
+    for now in range(600):
+        sent = len(driver.tries(0))
+        driver.run(now)
+        for attempt in driver.tries(0)[sent if now else 0 :]:
+            driver.answer(attempt, Refusal("not_yet", retry=True), now)
+    return driver
+
+
+def test_a_lost_attempt_is_retried_soon_however_long_the_sender_has_waited():
+    driver = refused_for_ten_minutes()
+    assert len(driver.tries(0)) < 70
+    first, second, *later = driver.moments(0, since=600, until=1200)
+    assert second - first == 3
+    assert len([moment for moment in later if moment < first + waiting.LOSS_SECONDS]) >= 20
+    assert later[-1] - later[-2] == waiting.QUIET_SECONDS
 
 
 def test_the_first_final_reply_counts_even_if_it_belongs_to_an_earlier_try():

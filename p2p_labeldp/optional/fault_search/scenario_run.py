@@ -203,7 +203,7 @@ class ScenarioRun:
     def _ask_again(self, peer: int) -> None:
         """Repeats the start of a peer that has got no manifest."""
         waited = self.network.now - self._first_asked.setdefault(peer, self.network.now)
-        rest = waiting.idle_backoff(waited, kinds=bool(self.study.terms.patience))
+        rest = waiting.retry_backoff(waited, kinds=bool(self.study.terms.patience))
         self.network.at(self.network.now + max(AGAIN_SECONDS, rest), self._start, peer)
 
     def _peer_setup(self, party: int, starts: int) -> PeerSetup:

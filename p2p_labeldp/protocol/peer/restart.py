@@ -5,8 +5,8 @@
     the join deadline                       with the roster.
     later, without an accepted roster       It requests the roster again, which must list all members that it knew.
     with a roster, without a pool           It keeps the answers of which it has told the learner, and repeats its
-                                            calls with the same selection. Against a curious learner, it calls all
-                                            members if it has missed the time for calls.
+                                            calls with the same selection. Against a curious learner, it says that
+                                            it is behind if it has missed the time for calls.
     with a pool                             It asks the learner for the quorum certificate of the same pool.
     after its report was sent               It sends the same report again.
 

@@ -78,7 +78,7 @@ def test_a_lost_request_is_repeated_soon_and_does_not_end_the_backoff(has_roster
     played.drop_all_messages(start=due - 1, end=due + 1)
     played.wait_until(due + 600)
     [repeated_at] = request_times(played, since=due - 1)
-    assert repeated_at - due == pytest.approx(waiting.QUIET_SECONDS, abs=1)
+    assert 1 < repeated_at - due < waiting.PAUSE_SECONDS + 1
 
 
 @pytest.mark.parametrize("last_joins_at", [0, 1.9 * HOUR])

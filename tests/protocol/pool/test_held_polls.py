@@ -6,6 +6,7 @@ from support.rounds.recorded_round import THE_LEARNER
 
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import Call, GetPool, PoolReply, Report
+from p2p_labeldp.protocol.peer.rules.polls import MIN_HOLD_SECONDS
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.machine import StateMachine
 
@@ -50,7 +51,7 @@ def test_a_lost_poll_is_repeated_without_holding_while_the_learner_still_waits()
     cluster.network.taps.append(lose_the_first_poll)
     cluster.play(until=100)
     first, second, *_ = polls_of(cluster, 0)
-    assert waiting.HOLD_SECONDS < second.at - first.at < waiting.QUIET_SECONDS / 2
+    assert MIN_HOLD_SECONDS < second.at - first.at < waiting.HOLD_SECONDS / 2  # the first hold is short
     assert len(cluster.reports) == SIZE
 
 

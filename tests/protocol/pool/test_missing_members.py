@@ -140,8 +140,8 @@ def round_with_false_reach(monkeypatch, reach):
     """Runs a round in which the last member claims this reach, and endorses nothing."""
     make_poll = MaliciousLearnerRule._make_poll
 
-    def poll(self):
-        honest = make_poll(self)
+    def poll(self, now):
+        honest = make_poll(self, now)
         return GetPool(honest.roster, bytes([reach])) if self._context.keys.peer_id == IDS[LAST] else honest
 
     monkeypatch.setattr(MaliciousLearnerRule, "_make_poll", poll)

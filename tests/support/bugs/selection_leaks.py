@@ -1,9 +1,13 @@
 """Bugs by which a peer shows whom it has selected before it is cleared. Each function plants one with ``patch``."""
 
+from p2p_labeldp.protocol.messages import Call
 from p2p_labeldp.protocol.peer import public_events
+from p2p_labeldp.protocol.peer.joining import roster_watch
+from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.rules.calls import MemberCalls
 from p2p_labeldp.protocol.peer.rules.malicious_learner_rule import MaliciousLearnerRule
+from p2p_labeldp.protocol.peer.rules.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.state import Participant
 
 
@@ -65,3 +69,26 @@ def endorse_only_a_pool_with_the_selected_member(patch):
             rule._endorsement = b""
 
     patch.setattr(MaliciousLearnerRule, "_adopt_pool", adopt_and_withhold_endorsement)
+
+
+def poll_when_called(patch):
+    """A peer polls sooner once a member has called it."""
+    reply = PoolRule.reply
+
+    def reply_and_poll(rule, message, sender, now):
+        rule._polls.poll_soon(now)
+        return reply(rule, message, sender, now)
+
+    patch.setattr(PoolRule, "reply", reply_and_poll)
+
+
+def ask_for_the_roster_when_called(patch):
+    """A call shows a peer that it has missed its roster."""
+    dispatch = Peer._dispatch
+
+    def dispatch_and_ask(peer, message, sender, now):
+        if isinstance(message, Call) and peer.rule is None:
+            peer.hasten_alarm(roster_watch.ALARM, now)
+        return dispatch(peer, message, sender, now)
+
+    patch.setattr(Peer, "_dispatch", dispatch_and_ask)

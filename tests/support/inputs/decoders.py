@@ -77,6 +77,8 @@ MESSAGES = [
     CALL_REPLY,
     m.GetPool(ROSTER.digest, POOL, ENDORSEMENT),
     m.PoolReply(0.5, POOL, (ENDORSEMENT,)),
+    m.CallAgain(0.5),
+    m.ReadyAgain(ROSTER.digest, POOL, seconds=1.5),
     m.Post(ROSTER.digest, POOL, ENDORSEMENT, LETTERS, LETTERS),
     m.Mail(0.5, POOL, (ENDORSEMENT,), LETTERS, LETTERS, True),
     m.SiteCall(ROSTER.digest, bytes(16), bytes(19)),

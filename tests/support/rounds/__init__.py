@@ -21,11 +21,12 @@ if the rules share the tested code.
 The other modules have narrower uses:
 
 - Special rounds: ``restarting_peers`` crashes a party at any stored event, and ``every_restart`` restarts parties of a
-  real round after any effect. ``waiting_round`` lets a test start and stop parties, ``early_endings`` ends phases
+  real round after any effects. ``twin_rounds`` plays it with other secrets, and records what its learner sees.
+  ``waiting_round`` lets a test start and stop parties, ``early_endings`` ends phases
   before their deadlines, and ``attacked_round`` prepares attacks and replays.
   ``cheating_learner`` has a Byzantine learner that acts at random. ``chosen_scenarios`` runs the search for faults on
   single seeds.
-- Rounds for people to read: ``transcript`` writes a round down, and ``transcribed_rounds`` has the eight that are kept.
+- Rounds for people to read: ``transcript`` writes a round down, and ``transcribed_rounds`` has those that are kept.
 - Real I/O: ``socket_round`` uses sockets in one process, ``launched_round`` starts processes, and ``every_engine`` runs
   the same round on each engine. ``small_round`` runs the programs of ``examples/small_round``.
 - Other protocols: ``hand_driven_sum`` is for masked sums, ``hand_driven_sites`` and ``five_sites`` are for studies

@@ -1,4 +1,4 @@
-"""Small real rounds on the in-memory network, in which parties restart after any one effect.
+"""Small real rounds on the in-memory network, in which parties restart after any effects.
 
 A *moment* is an effect of any party, or a reply that it has sent. A round is played once without a restart to count its
 moments, and then once for each of them. The parties behave like their commands: a peer asks for the manifest until the
@@ -9,9 +9,11 @@ from a finished party what it has forgotten.
 import random
 from abc import ABC, abstractmethod
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Self
+
+from msgspec.structs import replace
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
@@ -21,6 +23,7 @@ from p2p_labeldp.network.manifest_request import RETRY_SECONDS
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.optional.fault_search.checks.no_repeats import violations
 from p2p_labeldp.optional.fault_search.memory_store import MemoryStore
+from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Contribute, GetPool, ManifestReply, Report
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger
@@ -30,19 +33,36 @@ from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.address import NOWHERE, Address
 from p2p_labeldp.runtime.effects import Effect, Notify, Send
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
-from p2p_labeldp.runtime.waiting import idle_backoff
+from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS, retry_backoff
 from support.rounds import hand_driven_updates as updates
 from support.rounds.mail_round import Choices
+from support.rounds.one_cluster import FixedChoices
 from support.rounds.recorded_round import THE_LEARNER, Moment, Party
-from support.rounds.round_setup import LEARNER_ADDRESS, sign_manifest
+from support.rounds.round_setup import CLASSES, LEARNER_ADDRESS, clusters_on_a_line, sign_manifest
 
 SIZE = 4
 PEERS = range(SIZE)
 LONGEST_SECONDS = 3600.0  # every round here needs less than a quarter of that
 VISIT_PAUSE_SECONDS = 20.0
+PARAMETERS = RoundParameters(
+    classes=CLASSES,
+    clustering=clusters_on_a_line(1),
+    target_epsilon=None,
+    flip_probability=0.25,
+    tolerated_loss=0.25,
+    minimum_size=3,
+    deadlines=Deadlines(join=30.0, exchange=60.0, closing=80.0, report=100.0),
+    gossip_period=1.0,
+    study=False,
+    quorum=SIZE,
+)
 
 type Restart = Callable[[Party], dict[Party, float]]
 """Gets the party whose moment it is. It returns who is killed then, and for how many seconds."""
+
+
+def parameters(patience: int = PATIENCE_SECONDS, **changes: Any) -> RoundParameters:
+    return replace(PARAMETERS, **changes).with_grace_period(patience, keep_join=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,14 +81,14 @@ class RepeatableSecret(Secret):
 
 
 class RestartedRound(ABC):
-    """Runs the parties of a round, and applies ``restart`` after the moment with the index ``moment``.
+    """Runs the parties of a round, and applies each of ``restarts`` after the moment with its index.
 
     Args:
         moved: Whether a peer with a port comes back with another one, as a new container does.
     """
 
     def __init__(
-        self, ids: dict[Party, bytes], restart: Restart | None = None, moment: int = -1, *, moved: bool = False
+        self, ids: dict[Party, bytes], restarts: Mapping[int, Restart] | None = None, *, moved: bool = False
     ) -> None:
         self.ids = ids
         self.steps: list[Step] = []
@@ -77,8 +97,7 @@ class RestartedRound(ABC):
         self.starts: Counter[Party] = Counter()
         self.moved = moved
         self._parties = {peer_id: party for party, peer_id in ids.items()}
-        self._restart = restart
-        self._moment = moment
+        self._restarts = restarts or {}
         self._lives: Counter[Party] = Counter()  # a kill cancels what a process had planned
         self._waiting_since: dict[Party, float] = {}  # for the manifest
         self._finished: set[Party] = set()
@@ -123,7 +142,7 @@ class RestartedRound(ABC):
                 self._watch_learner(party)
         elif not self.start_peer(party) and life == self._lives[party]:
             waited = self.network.now - self._waiting_since.setdefault(party, self.network.now)
-            self._later(party, min(1.0 + waited / 10, RETRY_SECONDS[1]) + idle_backoff(waited), self._start)
+            self._later(party, min(1.0 + waited / 10, RETRY_SECONDS[1]) + retry_backoff(waited), self._start)
 
     def _watch_learner(self, party: Party) -> None:
         seconds = self.learner_needs()
@@ -144,15 +163,18 @@ class RestartedRound(ABC):
     def _reach_moment(self, party: Party, what: str) -> bool:
         """Kills the parties that restart at this moment. Returns whether ``party`` must be killed too."""
         self.steps.append(Step(party, what))
-        if self._restart is None or len(self.steps) - 1 != self._moment:
-            return False
-        away = {victim: seconds for victim, seconds in self._restart(party).items() if victim not in self._finished}
-        for victim, seconds in away.items():
+        restart = self._restarts.get(len(self.steps) - 1)
+        return restart is not None and party in self.restart(restart(party), spared=[party])
+
+    def restart(self, away: dict[Party, float], *, spared: Sequence[Party] = ()) -> list[Party]:
+        """Kills parties for so many seconds each, and returns them. The caller kills those that are ``spared``."""
+        victims = [victim for victim in away if victim not in self._finished]
+        for victim in victims:
             self._lives[victim] += 1
-            self._later(victim, seconds, self._start)
-            if victim != party:
+            self._later(victim, away[victim], self._start)
+            if victim not in spared:
                 self.network.kill(self.ids[victim])
-        return party in away
+        return victims
 
     # -- called by the network -------------------------------------------------------------------------------------
 
@@ -204,10 +226,17 @@ class LabelRound(RestartedRound):
     Args:
         without_port: The number of outbound-only peers.
         once: Whether these only visit.
+        selections: The member that each peer selects.
     """
 
     def __init__(
-        self, parameters: RoundParameters, *restart: Any, without_port: int = 0, once: bool = False, moved: bool = False
+        self,
+        parameters: RoundParameters,
+        *restart: Any,
+        without_port: int = 0,
+        once: bool = False,
+        moved: bool = False,
+        selections: Sequence[int] | None = None,
     ) -> None:
         ids = {THE_LEARNER: LEARNER_ADDRESS.peer_id} | {peer: KEYS[peer].peer_id for peer in PEERS}
         super().__init__(ids, *restart, moved=moved)
@@ -216,6 +245,8 @@ class LabelRound(RestartedRound):
         self.stores = {party: MemoryStore() for party in ids}
         self._without_port = without_port
         self._once = once
+        self.selections = selections
+        self.labels = [peer % 2 for peer in PEERS]
 
     def start_learner(self) -> None:
         store = self.stores[THE_LEARNER]
@@ -238,10 +269,12 @@ class LabelRound(RestartedRound):
         host, port = (f"peer-{peer}", port) if has_port else NOWHERE
         # Each start would flip and select differently, so only what is stored can repeat a choice.
         choices = Choices(0, self.starts[peer], peer)
+        if self.selections is not None:
+            choices.mate_word = FixedChoices(peer, self.selections[peer], size=SIZE).mate_word
         return PeerSetup(
             keys=KEYS[peer],
             coins=RepeatableSecret(bytes([peer]) * 32) if self.parameters.masking else choices,
-            example=Example(features=(0.0,), label=peer % 2),
+            example=Example(features=(0.0,), label=self.labels[peer]),
             label_space=LabelSpace(classes=self.parameters.classes),
             host=host,
             port=port,

@@ -1,4 +1,4 @@
-"""The eight rounds of ``tests/protocol/transcripts/``. Run this module, or ``make generated``, to write them again.
+"""The rounds of ``tests/protocol/transcripts/``. Run this module, or ``make generated``, to write them again.
 
 The name of a function is that of its file, and its docstring is the file's heading.
 """
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.events import Flipped, Pooled
-from p2p_labeldp.protocol.stored_events import CommittedTo
+from p2p_labeldp.protocol.stored_events import AskedFor, CommittedTo
 from support.rounds.recorded_round import THE_LEARNER, Kind, Party, crash_at_write
 from support.rounds.transcript import TranscribedRound
 
@@ -34,9 +34,9 @@ def _direct_round(adversary: str, size: int = 3, **terms: Any) -> TranscribedRou
     )
 
 
-def _restart_after(played: TranscribedRound, party: Party, kind: Kind) -> None:
+def _restart_after(played: TranscribedRound, party: Party, kind: Kind, *, seconds: float = 2.0) -> None:
     played.crash = crash_at_write(party, 0, "after", kind)
-    played.on_crash = lambda crashed: played.network.at(played.network.now + 2, played.start, crashed)
+    played.on_crash = lambda crashed: played.network.at(played.network.now + seconds, played.start, crashed)
 
 
 def curious_learner() -> TranscribedRound:
@@ -54,6 +54,14 @@ def curious_crashed_member() -> TranscribedRound:
     """D crashes when it has its roster. The pool has the members that were ready. A peer that selected D abstains."""
     played = _direct_round("curious", size=4)
     played.crash = crash_at_write(D, 0, "after", CommittedTo)
+    return played.play()
+
+
+def curious_repeated_exchange() -> TranscribedRound:
+    """B is down during the calls, and says so when it is back. All repeat the exchange, so that nobody sees that only
+    the calls of A and C were missing."""
+    played = _direct_round("curious")
+    _restart_after(played, B, AskedFor, seconds=7.0)
     return played.play()
 
 
@@ -99,6 +107,7 @@ ROUNDS = (
     curious_learner,
     malicious_learner,
     curious_crashed_member,
+    curious_repeated_exchange,
     malicious_crashed_member,
     restart_after_flip,
     restarted_learner,

@@ -217,7 +217,7 @@ class SiteMachine(StateMachine):
 
     # -- the vote --------------------------------------------------------------------------------------------------
 
-    def _poll(self) -> GetPool:
+    def _poll(self, _now: float) -> GetPool:
         vote = b"" if self.voted is None else self.voted.vote
         return GetPool(self.rosters.digest, pool.bitmap(self.calls.reach, self._size), vote)
 

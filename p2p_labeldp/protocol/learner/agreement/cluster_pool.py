@@ -22,7 +22,8 @@ In a round with a grace period (``runtime.waiting``), the minimum pool size deci
 learner goes on without the missing members if they are no more than the tolerated loss, and if nothing has happened for
 a while. If more are missing, it waits for them: for a pool, and later for their reports. Only when they seem to be gone
 does it take a pool with fewer reports, and only if enough members are there to agree on it. It gives up early if so
-many members have left, or were not ready, that there can be no pool.
+many members have left, or were not ready, that there can be no pool. Once the pool is final, waiting costs nobody a
+report, so a real learner waits for each of its members for as long as a reboot can take.
 
 These timeouts affect only liveness, that is, the number of reports. The guarantee holds for every pool.
 """
@@ -59,6 +60,8 @@ class Waiting:
         latest: Time from which it no longer waits for reachable sets that grow.
         quiet: Seconds without growth, after which the reachable sets count as final.
         for_reports: Seconds for which it waits for reports, after ``for_most`` and after the cluster has agreed.
+        for_pool_members: Seconds of silence for which it waits at least for a member of the final pool that has not
+            ended, in a round with a grace period.
         signed_at: Time at which it signed the roster.
         grace_period: That of the manifest, in seconds.
         polls_from: Time at which the members begin to poll, unless they do so as soon as they have the roster.
@@ -72,6 +75,7 @@ class Waiting:
     signed_at: float
     grace_period: float
     polls_from: float = 0.0
+    for_pool_members: float = 0.0
 
 
 class ClusterPool(ABC):
@@ -349,11 +353,12 @@ class ClusterPool(ABC):
         if now < times.for_all or quiet_seconds < self._quiet_timeout(news_at):
             return
         if self.phase.state is ClusterState.REPORTING:
-            if self._have_enough_ended() and quiet_seconds >= times.for_reports:
+            if self._have_enough_ended() and quiet_seconds >= self._report_timeout():
                 self._give_up(now)
         elif self.phase.state is ClusterState.CALLING:
             is_overdue = quiet_seconds >= waiting.gone_timeout(times.grace_period) and now >= times.for_most
-            self._fix_pool_if_good_enough(now, is_overdue=is_overdue, pause=pause)
+            heard_since = self._heard_since(now, started=news_at, pause=pause)
+            self._fix_pool_if_good_enough(now, is_overdue=is_overdue, heard_since=heard_since, pause=pause)
 
     def _quiet_timeout(self, news_at: float) -> float:
         """Returns how long the cluster waits for members that it can do without."""
@@ -361,19 +366,29 @@ class ClusterPool(ABC):
         longest = max(waiting.gone_timeout(times.grace_period), times.quiet)
         return min(waiting.quiet_timeout(news_at - times.signed_at), longest)
 
+    def _report_timeout(self) -> float:
+        """A missing member of the pool has spent its label, and only a reboot may keep its report away."""
+        times = self.waiting
+        is_pool_member_missing = int.from_bytes(self._pool, "little") & ~self._finished & ~self._leavers
+        return max(times.for_reports, times.for_pool_members) if is_pool_member_missing else times.for_reports
+
     def _have_enough_ended(self) -> bool:
         return (self._finished | self._leavers).bit_count() >= self._minimum
 
     def _has_expected_reports(self, choice: PoolChoice) -> bool:
         return choice.reporters >= min(self._minimum, self._size - self._leavers.bit_count())
 
-    def _fix_pool_if_good_enough(self, now: float, *, is_overdue: bool, pause: float) -> None:
-        """Takes a pool with the expected number of reports or, once the missing members are overdue, a poorer one."""
+    def _fix_pool_if_good_enough(self, now: float, *, is_overdue: bool, heard_since: float, pause: float) -> None:
+        """Takes a pool with the expected number of reports or, once the missing members are overdue, a poorer one.
+
+        The reports are expected only if enough members are there. Until they are back, a better pool costs no time.
+        """
         choice = self._current_choice()
         if choice is None:
             return
         polled_since = now - waiting.SLOW_SECONDS - pause
-        if self._has_expected_reports(choice) or (is_overdue and self._can_agree(polled_since)):
+        is_good = self._has_expected_reports(choice) and self._are_enough_there(heard_since)
+        if is_good or (is_overdue and self._can_agree(polled_since)):
             self._fix_pool(choice, now)
 
     def _give_up(self, now: float) -> None:
@@ -427,11 +442,12 @@ class ClusterPool(ABC):
         news_at = self._silent_since(now, started)
         due = max(times.for_all, news_at + pause + max(self._quiet_timeout(news_at), self._shortest_wait()))
         if self.agreed:
-            return max(due, news_at + pause + times.for_reports) if self._have_enough_ended() else None
+            return max(due, news_at + pause + self._report_timeout()) if self._have_enough_ended() else None
         choice = None if self._pool else self._current_choice()  # votes for a fixed pool come at once, or are missing
-        if choice is None or not self._has_voters(self._heard_since(now, started=started, pause=pause)):
+        heard_since = self._heard_since(now, started=started, pause=pause)
+        if choice is None or not self._has_voters(heard_since):
             return None
-        if self._has_expected_reports(choice):
+        if self._has_expected_reports(choice) and self._are_enough_there(heard_since):
             return due
         return max(due, times.for_most, news_at + pause + waiting.gone_timeout(times.grace_period))
 
@@ -458,6 +474,10 @@ class ClusterPool(ABC):
     def _has_voters(self, since: float) -> bool:
         """Whether the members that have polled after ``since`` are enough to make a pool final."""
         return self._can_agree(since)
+
+    def _are_enough_there(self, since: float) -> bool:
+        """Whether the members that have polled after ``since`` could go on at once with a pool."""
+        return self._has_voters(since)
 
     def _silent_since(self, _now: float, started: float) -> float:
         """Returns the time from which the timeouts count."""

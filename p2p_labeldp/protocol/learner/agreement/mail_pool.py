@@ -216,6 +216,10 @@ class MailPool(CertifiedPool):
     def _can_agree(self, since: float) -> bool:
         return super()._can_agree(max(since - self._visit_interval, self.news_at + waiting.QUIET_SECONDS))
 
+    def _are_enough_there(self, since: float) -> bool:
+        """The members are rarely there at once, so the silence alone decides."""
+        return True
+
     def tick(self, now: float, *, started: float, pause: float) -> None:
         self._running_since = started
         self._ticked_at = now

@@ -72,6 +72,7 @@ class Pools:
             latest=deadlines.closing,
             quiet=min(waiting.PAUSE_SECONDS + 1, report_seconds / 2),  # every peer polls in that time
             for_reports=report_seconds + GRACE_SECONDS,
+            for_pool_members=0.0 if self._manifest.is_local else waiting.REBOOT_SECONDS,
             signed_at=signed_at,
             grace_period=self._manifest.grace_period,
         )

@@ -107,13 +107,10 @@ class RosterSigner:
     def resume(self, now: float, *, timetable: bytes) -> None:
         """Continues after a restart with rosters, and with the stored ``timetable`` unless that is empty.
 
-        It sends both again if members that lack one would wait for the join deadline. With a grace period, a member
-        of a roster against a malicious learner asks by itself as soon as another one calls it.
+        It sends both again if members that lack one would wait for the join deadline.
         """
         self.addresses |= {address.peer_id: address for address in self.recorded_addresses()}  # members may have moved
         to_send = [roster for roster in self.rosters.values() if not roster.is_retired]
-        if self._context.opened.manifest.grace_period:
-            to_send = [roster for roster in to_send if roster.adversary != "malicious"]
         if to_send and now < self._deadlines.join:
             self.early.resume(to_send, now, timetable=timetable)
 

@@ -46,7 +46,7 @@ from p2p_labeldp.runtime.retries import Try
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
 LEAST_SECONDS = 0.5  # a peer refuses a timetable if less of its exchange phase remains
 ASK_SECONDS = 1.0  # until the first request for the timetable, or a gossip period if that is longer
-LATE_ASK_SECONDS = 16.0  # with a grace period, in which the learner repeats it without end, and a late peer catches up
+LATE_ASK_SECONDS = 16.0  # with a grace period, in which the learner repeats it without end, and a peer may be late
 MAX_ASK_TIMES = 16  # each further interval is twice as long, up to this multiple of the first
 ALARM = "timetable"
 RECORD_ALARM = "own record"
@@ -215,7 +215,7 @@ class EarlyPhases:
         """Verifies and adopts the learner's timetable, a set of earlier deadlines.
 
         Refuses it if this peer has already called a member, or if the exchange phase is too short (see ``timeouts``).
-        Unless the peer may catch up later, enough of that phase must also remain.
+        Unless the peer may be late, enough of that phase must also remain.
         """
         if self._schedule.timetable and self._peer.rule is not None:
             return Done() if envelope == self._schedule.timetable else Refusal("second_timetable")

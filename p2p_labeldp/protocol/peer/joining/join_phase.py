@@ -87,7 +87,7 @@ class JoinPhase:
         if self._gossip.is_searching_root(now):  # in a large round, an idle minute is only a few periods
             return
         waited = now - self._news_at
-        idle_pause = max(waiting.idle_backoff(waited, kinds=2), waiting.long_backoff(waited, mail=self._schedule.mail))
+        idle_pause = waiting.backoff(waited, kinds=2, mail=self._schedule.mail)
         if self._schedule.has_grace_period and idle_pause > self._schedule.period:
             self._peer.set_alarm(Alarm.GOSSIP, now + idle_pause)  # it asks for its roster too
 

@@ -58,8 +58,10 @@ class JoiningByMail:
         else:
             request = Push(round_id, TOPIC, (self._record,))
         self._unanswered_since = min(self._unanswered_since, now)
-        long_pause = waiting.long_backoff(now - self._unanswered_since, mail=self._context.opened.manifest.mail)
-        self._peer.set_alarm(ALARM, now + max(self._usual_pause(now), long_pause), self._ask)
+        kinds = 0 if self._context.is_attended else 1
+        mail = self._context.opened.manifest.mail
+        backoff = waiting.retry_backoff(now - self._unanswered_since, kinds=kinds, mail=mail)
+        self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, backoff), self._ask)
         learner = self._context.learner
         outgoing = self._peer.send(learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
         self._peer.hold_alarm(ALARM, outgoing)
@@ -76,9 +78,7 @@ class JoiningByMail:
         waits_since = self._started_at if now < deadline else max(self._started_at, deadline)
         pause = waiting.long_backoff(now - waits_since, mail=manifest.mail, after=MAX_JOIN_SECONDS)
         usual_pause = self._usual_pause(now)
-        if pause <= usual_pause:
-            return
-        if now < deadline < now + pause:
+        if pause > usual_pause and now < deadline < now + pause:
             pause = deadline - now + usual_pause * self._peer.rng.random()  # not all peers at the same moment
         self._peer.set_alarm(ALARM, now + max(pause, usual_pause))
 

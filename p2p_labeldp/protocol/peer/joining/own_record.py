@@ -105,19 +105,18 @@ class OwnRecord:
         pause_if_silent = MAX_SECONDS_A_SEND
         self._on_registered = then
 
-        def long_pause(now: float) -> float:
-            return waiting.long_backoff(now - began, mail=self._peer.schedule.mail)
+        def backoff(now: float) -> float:
+            return waiting.retry_backoff(now - began, mail=self._peer.schedule.mail)
 
         def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
             if is_final(reply):
                 self.confirm(now, in_time=reply != Refusal("too_late"))
             elif reason != "timeout":
-                pause = max(_RETRY_SECONDS, waiting.idle_backoff(now - began), long_pause(now))
-                self._peer.hasten_alarm(_REGISTER_ALARM, now + pause)
+                self._peer.hasten_alarm(_REGISTER_ALARM, now + max(_RETRY_SECONDS, backoff(now)))
 
         def send(now: float) -> None:
             nonlocal pause_if_silent
-            self._peer.set_alarm(_REGISTER_ALARM, now + max(pause_if_silent, long_pause(now)), send)
+            self._peer.set_alarm(_REGISTER_ALARM, now + max(pause_if_silent, backoff(now)), send)
             pause_if_silent = min(2 * pause_if_silent, waiting.SLOW_SECONDS)
             learner = self._context.learner
             outgoing = self._peer.send(learner, self._push, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)

@@ -3,13 +3,15 @@
 If it knows how many peers to expect (``quorum``), the learner signs the rosters as soon as all peers are there, and
 sends them to the members. A peer that is suspended or down at that moment misses its roster. The join deadline, at
 which it would fetch the roster, can be hours away, and all that time its cluster would wait. So it asks the learner in
-three cases:
+two cases:
 
 * It has restarted.
-* A member calls it, which shows that there is a roster.
 * It has heard nothing for a while. This also covers a suspended peer, whose alarm is overdue when it continues. That
   while is a minute, or longer among thousands of peers, whose requests would keep the learner from admitting the rest.
   It is also longer in a round that lasts days (``waiting.long_backoff``).
+
+A call would show that there is a roster, but the peer must not react to it. Against a curious learner only the members
+that have selected it call, so an earlier request would tell the learner that there is such a member.
 
 The learner's reply has the members' latest records. So the peer also asks while it lacks the record of a member, and
 once after a restart with a roster, because members may have moved while it was down.
@@ -62,11 +64,6 @@ class RosterWatch:
         if manifest.quorum and (manifest.grace_period or restarted):
             self._out.set_alarm(ALARM, now if restarted else now + self._next_pause(now), self._ask)
 
-    def on_call(self, now: float) -> None:
-        """Asks soon, but not at once: the first calls often arrive a moment before the learner's message."""
-        self._signed_at = min(self._signed_at, now)
-        self._out.hasten_alarm(ALARM, now + self._next_pause(now))
-
     def fetch_records(
         self, schedule: PeerSchedule, now: float, *, then: Callable[[tuple[bytes, ...], float], None]
     ) -> None:
@@ -111,5 +108,6 @@ class RosterWatch:
         if reply == Refusal("too_late"):  # its cluster has gone on without it
             self._end(Outcome.LATE, None, now)
         elif isinstance(reply, RosterReply | Refusal) and reply != Refusal("not_yet", retry=True):
-            self.on_call(now)
+            self._signed_at = min(self._signed_at, now)
+            self._out.hasten_alarm(ALARM, now + self._next_pause(now))
             self._take(reply, now)

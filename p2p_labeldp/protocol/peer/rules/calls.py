@@ -134,7 +134,6 @@ class MemberCalls:
         for member, place in self._roster.places.items():
             if reach >> place & 1:
                 self._sealed_labels[member] = sealed_label
-        self._unanswered = pool.everyone(len(self._roster.members)) & ~reach
 
     def begin(self, now: float) -> None:
         """Sends the first calls. They are retried until they have a reply, or until ``stop``.
@@ -147,7 +146,7 @@ class MemberCalls:
         self._publish_answer(self._me, now)
         called = self._whom_to_call()
         unanswered = (member for member in called if member not in self._sealed_labels)
-        self._unanswered |= sum(1 << self._roster.places[member] for member in unanswered)
+        self._unanswered = sum(1 << self._roster.places[member] for member in unanswered)
         self._retries = self._make_retries()
         for member in self._to_send_to(called):
             self._hurry_call_to[member] = self._retries.add(partial(self._make_attempt, member), now)

@@ -6,8 +6,6 @@ only if it had selected itself, and its report would reveal its own flipped labe
 dummy requests to a few random members, its *decoys*. It needs their answers just as another peer needs the answer of
 its selected member.
 
-A peer that has missed the time for calls instead calls all members, for the reasons in ``curious_learner_rule``.
-
 The calls are made, answered and checked by the same code as against a malicious learner (``calls``).
 """
 
@@ -25,19 +23,7 @@ class CuriousCalls(MemberCalls):
     # A single call cannot be overtaken by another one, so only a timeout shows that it is lost.
     RETRY_TIMEOUT_FRACTION = 1 / 8
 
-    calls_everyone = False
-
-    def call_everyone(self, now: float) -> None:
-        """Begins to call all members. It forgets an answer to its single call, which would stand out among theirs."""
-        if self.has_begun:
-            self.stop()
-            self._sealed_labels.clear()
-        self.calls_everyone = True
-        self.begin(now)
-
     def _choose_among(self, others: list[bytes], rng: random.Random) -> list[bytes]:
-        if self.calls_everyone:
-            return super()._choose_among(others, rng)
         selected = self._exchange.selected
         assert selected is not None
         if selected != self._me:

@@ -4,46 +4,54 @@ The round needs few messages, but the peer has to wait for fixed times:
 
 1. The peer flips its label, selects a member, and stores both.
 2. When all members have their rosters, it sends a ``Call`` to that member, or to decoys if it selected itself
-   (``curious_calls``).
+   (``curious_calls``). It retries until it has the answer or the pool.
 3. At the end of the exchange phase, it sends the learner a ``GetPool`` until it has the pool. The peer calls too few
    members to know who answers, and naming them would give away its selection. So this *poll* says only whether it is
-   *ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
+   *ready*: whether it has been there for long enough to make and to answer any call, and has stored the result.
 4. A reply brings the pool. This learner sends all members the same one, so it *clears* the peer without a vote.
 5. The peer sends the learner a ``Report``, which is empty if it abstains (``pool_rule``).
 
-``tests/protocol/transcripts/curious_learner.txt`` shows such a round. Whether and when the one call is answered depends
-on the selection, so nothing before step 5 may react to it. That is why several methods here do nothing.
+``tests/protocol/transcripts/curious_learner.txt`` shows such a round. Whether and when a call is made or answered
+depends on the selections, so nothing but the calls themselves may react to it. That is why several methods here do
+nothing, and why no method looks at the calls before step 5.
 
-A peer can miss the time for calls, as in a reboot. It cannot just say later that it is ready: the pool might then be
-fixed before its callers have their answers, or before it has its own. So it *catches up*. It calls all members, which
-ends their backoff and shows nothing about its selection. It then leaves them as much time to call as a peer that is
-just in time, and its polls say who has answered. The learner waits while that is not everyone.
+A peer can miss the time for calls, as in a reboot. It cannot just say later that it is ready, because its callers or
+its selected member may be away by then, and it must not find out who they are. So it says that it is *behind*, and the
+learner has the whole cluster *repeat the exchange*: it replies ``CallAgain`` to every poll. A peer that has heard that
+for long enough is ready again, and its polls say for how long (``ReadyAgain``). The learner fixes a pool of members
+that were ready at the same time (``ready_pool``). ``curious_repeated_exchange.txt`` is the transcript of such a round.
 """
 
 import math
 
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.messages import GetPool, PoolReply
+from p2p_labeldp.protocol.messages import CallAgain, GetPool, PoolReply, ReadyAgain
 from p2p_labeldp.protocol.peer.phase import Alarm, PeerState
 from p2p_labeldp.protocol.peer.rules.curious_calls import CuriousCalls
 from p2p_labeldp.protocol.peer.rules.pool_rule import PoolRule
+from p2p_labeldp.protocol.stored_events import TookPool
 from p2p_labeldp.runtime import waiting
 
 # The window, in fractions of the exchange phase, in which peers begin to call. Without a timetable, the members fetch
 # their rosters in the first half of that phase. A timetable is signed when they have them.
 CALL_WINDOW = (0.5, 0.75)
 TIMETABLE_CALL_WINDOW = (0.0, 0.25)
-# Longest time for which a peer that catches up does not poll. The learner can go on without it after a quiet period.
-CATCH_UP_SECONDS = 2 / 3 * waiting.QUIET_SECONDS
+# Longest time until a peer is ready again. The learner can go on without it after a quiet period.
+MAX_REPEAT_SECONDS = 2 / 3 * waiting.QUIET_SECONDS
+# A peer whose first polls get no reply for so long may have been cut off during the calls too.
+CUT_OFF_SECONDS = waiting.QUIET_SECONDS / 2
 
 
 class CuriousLearnerRule(PoolRule):
-    """Calls one member, and says whether it is ready. It also owns the alarms ``FIRST_ASK`` and ``LAST_QUARTER``."""
+    """Calls one member, and says when it is ready. It also owns the alarms ``FIRST_ASK`` and ``LAST_QUARTER``."""
 
     CALLS = CuriousCalls
-    calls: CuriousCalls
     _answering_since = math.inf  # from when this process has answered calls
-    _was_suspended = False
+    _has_missed_calls = False
+    _first_reply_due: float | None = None  # infinite once the learner has replied to a poll
+    # In a repeated exchange, the peer is ready between these times. Each ``CallAgain`` moves the second one.
+    _ready_from = math.inf
+    _repeats_until = -math.inf
 
     # -- steps 1 and 2: select and call ----------------------------------------------------------------------------
 
@@ -54,17 +62,9 @@ class CuriousLearnerRule(PoolRule):
     def begin(self, now: float) -> None:
         self._spend_and_select(now)
         self._answering_since = min(self._answering_since, now)  # a timetable makes the peer begin a second time
-        is_late = not self._was_in_time or now >= self._schedule.deadlines.exchange
-        if self._has_claimed_to_be_ready:
-            self.calls.begin(now)
-            self._polls.begin(now)
-        elif is_late and self.may_be_late:
-            self._catch_up(now)
-        else:
-            self._schedule_call_and_polls(now)
-
-    def _schedule_call_and_polls(self, now: float) -> None:
         deadlines = self._schedule.deadlines
+        self._has_missed_calls = self._answering_since > self._schedule.able_until or now >= deadlines.exchange
+
         exchange_seconds = deadlines.exchange - deadlines.join
         window_start, window_end = TIMETABLE_CALL_WINDOW if self._schedule.timetable else CALL_WINDOW
         fraction = window_start + (window_end - window_start) * self._peer.rng.random()
@@ -74,16 +74,15 @@ class CuriousLearnerRule(PoolRule):
         self._peer.set_alarm(Alarm.LAST_QUARTER, last_quarter, self._on_last_quarter)
         self._peer.set_alarm(Alarm.EXCHANGE, max(now, deadlines.exchange), self._polls.poll_now)
 
+    def _on_last_quarter(self, now: float) -> None:
+        """Detects a suspended process: all members have called by now, and the alarm fires only after the exchange."""
+        self._has_missed_calls |= now > self._schedule.deadlines.exchange
+
     def _on_answer(self, now: float) -> None:
-        """Does nothing after a single call, because the next poll would show how long the selected member took."""
-        if self.calls.calls_everyone and self.calls.complete:
-            self._peer.hasten_alarm(Alarm.EXCHANGE, self._end_of_calls_to_peer(now))
-            self._polls.note_progress(now)
+        """Does nothing, because the next poll would show how long the selected member took."""
 
     def on_news(self, now: float) -> None:
-        """Does nothing after a single call, whose timing would show for which address the peer has waited."""
-        if self.calls.calls_everyone:
-            self.calls.note_progress(now)
+        """Does nothing, because the timing of the call would show for which address the peer has waited."""
 
     def _on_return(self, now: float) -> None:
         """Does nothing, because calls to the members that have not called would show who selected this peer."""
@@ -92,59 +91,63 @@ class CuriousLearnerRule(PoolRule):
         """The calls always count, because the interval of the polls must not show whether they were answered."""
         return True
 
-    # -- a peer that has missed the time for calls -----------------------------------------------------------------
-
-    def _catch_up(self, now: float) -> None:
-        self._peer.clear_alarm(Alarm.FIRST_ASK)
-        self._peer.clear_alarm(Alarm.LAST_QUARTER)
-        self.calls.call_everyone(now)
-        latest = now + CATCH_UP_SECONDS
-        if not self._schedule.has_grace_period:
-            latest = min(latest, self._schedule.deadlines.closing - waiting.PAUSE_SECONDS)
-        self._peer.set_alarm(Alarm.EXCHANGE, max(latest, self._end_of_calls_to_peer(now)), self._polls.poll_now)
-
-    def _end_of_calls_to_peer(self, now: float) -> float:
-        """Returns when a member that is told of this peer ``now`` has had the time for its call."""
-        exchange_deadline = self._schedule.deadlines.exchange
-        return max(exchange_deadline, now + min(exchange_deadline - self._schedule.able_until, CATCH_UP_SECONDS))
-
     # -- steps 3 and 4: say whether the peer is ready, and take the pool -------------------------------------------
 
-    def _on_last_quarter(self, now: float) -> None:
-        """Detects a suspended process: all members have called by now, and the alarm fires only after the exchange."""
-        self._was_suspended = now > self._schedule.deadlines.exchange
-        if self._was_suspended and self.may_be_late:
-            self._catch_up(now)
-
-    @property
-    def _was_in_time(self) -> bool:
-        return self._answering_since <= self._schedule.able_until and not self._was_suspended
-
-    @property
-    def _has_claimed_to_be_ready(self) -> bool:
-        return self._claim == pool.everyone(self._size)
-
-    @property
-    def _is_ready(self) -> bool:
-        could_answer = self._was_in_time or self._has_claimed_to_be_ready or self.calls.calls_everyone
-        return self.calls.has_begun and could_answer
-
     def _is_waiting(self) -> bool:
-        """A single call does not count, because the poll must not show whether it was answered."""
-        return self.calls.complete if self.calls.calls_everyone else True
+        """In a repeated exchange, each poll has a longer time."""
+        return self._ready_from == math.inf
 
-    def _make_poll(self) -> GetPool:
-        """A ready peer claims to reach everyone, whether or not its single call was answered."""
-        claim = pool.everyone(self._size) if self._is_ready else 0
-        if self.calls.calls_everyone:
-            claim = self.calls.reach
-        return GetPool(self.roster.digest, pool.bitmap(claim, self._size))
+    def _make_poll(self, now: float) -> GetPool:
+        self._notice_outage(now)
+        reach = pool.bitmap(self._claim_about_exchange_phase(), self._size)
+        if self._ready_from <= now <= self._repeats_until:
+            return ReadyAgain(self.roster.digest, reach, seconds=now - self._ready_from)
+        return GetPool(self.roster.digest, reach)
+
+    def _notice_outage(self, now: float) -> None:
+        """Takes back that the peer was ready. If the learner has heard that claim all the same, it still counts."""
+        if self._first_reply_due is None:
+            self._first_reply_due = now + CUT_OFF_SECONDS
+        elif now > self._first_reply_due and self._claim is not None and self._schedule.has_grace_period:
+            self._claim = self._only_itself
+            self._has_missed_calls = True
+
+    def _claim_about_exchange_phase(self) -> int:
+        """Returns all members if the peer was ready at its end, only the peer if it is behind, and else nobody."""
+        everyone = pool.everyone(self._size)
+        if self._claim == everyone or not self._has_missed_calls:
+            return everyone
+        return self._only_itself if self.may_be_late else 0
+
+    def _claims_more(self, poll: GetPool) -> bool:
+        return isinstance(poll, ReadyAgain) or super()._claims_more(poll)
 
     def _take_reply(self, reply: PoolReply, now: float) -> None:
+        self._first_reply_due = math.inf
         self._take_first_pool(reply, now)
         if self._accepted_pool is not None:
             self._on_cleared(self._accepted_pool, now)
+        elif isinstance(reply, CallAgain):
+            self._repeat_exchange(reply, now)
+        else:
+            self._ready_from = math.inf
+            self._repeats_until = -math.inf
+
+    def _repeat_exchange(self, reply: CallAgain, now: float) -> None:
+        """Ends the backoff of calls and polls. After a gap, in which the peer may have been cut off, it begins anew."""
+        if now > self._repeats_until:
+            time_for_any_call = self._schedule.deadlines.exchange - self._schedule.able_until
+            self._ready_from = now + min(time_for_any_call, MAX_REPEAT_SECONDS)
+            self._peer.set_alarm(Alarm.EXCHANGE, self._ready_from, self._polls.poll_now)
+        self._repeats_until = now + reply.pause + waiting.LOSS_SECONDS
+        self.calls.note_progress(now)
+        self._polls.note_progress(now)
 
     def _reach_to_store(self) -> int:
-        """A peer that is not ready reaches nobody, so that it abstains whatever the pool is."""
-        return self.calls.reach if self._is_ready else 0
+        """A peer that has never said that it is ready reaches nobody, so that it abstains whatever the pool is."""
+        return self.calls.reach if self._claim is not None else 0
+
+    def _adopt_pool(self, accepted: TookPool) -> None:
+        """Also cancels the poll with which the peer would become ready again."""
+        super()._adopt_pool(accepted)
+        self._peer.clear_alarm(Alarm.EXCHANGE)

@@ -67,7 +67,7 @@ class MaliciousLearnerRule(PoolRule):
     def _is_waiting(self) -> bool:
         return self.calls.complete or self._accepted_pool is not None
 
-    def _make_poll(self) -> GetPool:
+    def _make_poll(self, now: float) -> GetPool:
         accepted = self._accepted_pool
         reach = pool.bitmap(self.calls.reach, self._size) if accepted is None else accepted.reach
         return GetPool(self.roster.digest, reach, self._endorsement)

@@ -1,8 +1,9 @@
 """Schedules the polls with which a peer or a site asks the learner for the pool and its quorum certificate.
 
 A peer that has nothing more to say lets the learner *hold* its poll: the reply then comes when there is news, so one
-poll is enough for each step. A lost poll looks like a held one until that time is over. So its retries are not held,
-and on a network that loses messages, a poll is held only if the learner has confirmed its content before.
+poll is enough for each step. A lost poll looks like a held one until that time is over. So the first holds are
+short, and retries are not held. On a network that loses messages all holds are short, and a poll is held only if the
+learner has confirmed its content before.
 
 The learner may also reply at once. Polls therefore back off exponentially, so that a long wait costs few requests. The
 backoff is reset when the peer has something new for the learner. A learner with many waiting peers can ask for a longer
@@ -12,9 +13,9 @@ A poll without a reply is lost, or waits in the learner's queue. Retrying it in 
 longer for everyone, until no report gets through. So both the poll interval and the retry timeout grow with the
 learner's last round-trip time.
 
-In a round with a grace period, the interval grows further while nothing happens (``runtime.waiting``). With
-relaying it can reach many minutes. A poll without a reply is then retried sooner, because the network of a computer
-that has just woken up often needs a moment.
+In a round with a grace period, the interval grows further while nothing happens, and with relaying it can reach many
+minutes. A poll without a reply is still retried soon, and backs off only by the learner's silence
+(``runtime.waiting``).
 """
 
 import math
@@ -33,6 +34,7 @@ from p2p_labeldp.runtime.waiting import FIRST_PAUSE_SECONDS
 ALARM = "poll"
 OVERDUE_FACTOR = 3.0  # multiple of the last round-trip time, after which a poll is probably lost
 MIN_RETRY_TIMEOUT_SECONDS = 1.25
+MIN_HOLD_SECONDS = 2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -93,7 +95,7 @@ _NO_HOOKS = PollHooks()
 
 
 class Polls:
-    """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
+    """Sends again and again the poll that ``request(now)`` returns. Pools and final refusals go to ``on_reply``.
 
     It owns the backoff and the alarm ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
     The attribute ``confirmed`` is the latest poll if the learner has replied to it, and otherwise None.
@@ -106,7 +108,7 @@ class Polls:
         schedule: PollSchedule,
         *,
         reply_seconds: Callable[[], float],
-        request: Callable[[], GetPool],
+        request: Callable[[float], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],
         hooks: PollHooks = _NO_HOOKS,
     ) -> None:
@@ -127,6 +129,7 @@ class Polls:
         self._latest_poll: GetPool | None = None
         self.confirmed: GetPool | None = None
         self._stopped = False
+        self._began_at = math.inf
         self._silent_until = 0.0  # the latest time for the first poll, while that is put off
         self._hold = 0  # of the latest poll
         self._progress_at = 0.0  # also moved by a reply that ends a gap
@@ -136,6 +139,7 @@ class Polls:
 
     def begin(self, now: float) -> None:
         """Sends the first poll after a pause."""
+        self._began_at = min(self._began_at, now)
         self._reset_backoff(now)
         self._reply_due = now
         self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
@@ -149,6 +153,7 @@ class Polls:
 
     def poll_now(self, now: float) -> None:
         """Polls now, and resets the backoff."""
+        self._began_at = min(self._began_at, now)
         self._pause = self._schedule.first_pause
         self._reset_backoff(now)
         self._reply_due = min(self._reply_due, now)
@@ -164,7 +169,7 @@ class Polls:
         """Resets the idle backoff, because the peer has an update that can wait for the next usual poll."""
         if now < self._silent_until:
             self._out.set_alarm(ALARM, min(now + self._schedule.max_pause, self._silent_until))
-        elif self._idle_pause(now, since=self._news_at):
+        elif self._idle_pause(now):
             self._out.hasten_alarm(ALARM, now + max(self._schedule.max_pause, self._asked_pause))
         self._reset_backoff(now)
 
@@ -172,10 +177,14 @@ class Polls:
         self._progress_at = now
         self._news_at = now
 
-    def _idle_pause(self, now: float, *, since: float) -> float:
-        """Returns the interval of a peer for which nothing happens. The long backoff counts from ``since``."""
+    def _idle_pause(self, now: float) -> float:
+        """Returns the interval of a peer whose polls get replies without news."""
         usual = waiting.idle_backoff(now - self._progress_at, kinds=self._hooks.kinds())
-        return max(usual, waiting.long_backoff(now - since, mail=self._schedule.mail))
+        return max(usual, waiting.long_backoff(now - self._news_at, mail=self._schedule.mail))
+
+    def _retry_backoff(self, now: float) -> float:
+        silence = now - self._unanswered_since
+        return waiting.retry_backoff(silence, kinds=self._hooks.kinds(), mail=self._schedule.mail)
 
     def stop(self) -> None:
         """Stops polling. Later replies are ignored."""
@@ -187,11 +196,10 @@ class Polls:
         overdue_after = min(OVERDUE_FACTOR * self._reply_seconds(), WAIT_SECONDS)
         self._retry_timeout = max(MIN_RETRY_TIMEOUT_SECONDS, grown_timeout, overdue_after)
         self._silent_until = 0.0
-        poll = self._request()
-        self._hold = self._schedule.hold if self._may_be_held(poll) else 0
+        poll = self._request(now)
+        self._hold = self._choose_hold(now) if self._may_be_held(poll) else 0
         self._unanswered_since = min(self._unanswered_since, now)
-        idle_pause = self._idle_pause(now, since=self._unanswered_since)
-        self._out.set_alarm(ALARM, now + max(self._hold + self._retry_timeout, idle_pause), self._send)
+        self._out.set_alarm(ALARM, now + max(self._hold + self._retry_timeout, self._retry_backoff(now)), self._send)
         self._hooks.before_send(poll, now)
         self._latest_poll = poll
         self.confirmed = None
@@ -199,6 +207,13 @@ class Polls:
         until = now + WAIT_SECONDS
         outgoing = self._out.send(self._learner, poll, on_reply, now, until, WAIT_SECONDS, hold=self._hold)
         self._out.hold_alarm(ALARM, outgoing)
+
+    def _choose_hold(self, now: float) -> int:
+        """A lost poll or reply costs the whole hold, so a poll is held only about as long as the peer has waited."""
+        waited = now - self._began_at
+        if self._out.has_seen_loss:
+            waited = min(waited, self._schedule.max_pause)
+        return min(self._schedule.hold, max(MIN_HOLD_SECONDS, int(waited)))
 
     def _may_be_held(self, poll: GetPool) -> bool:
         if not (self._out.allows_holding and self._hooks.is_waiting()):
@@ -219,7 +234,7 @@ class Polls:
         elif isinstance(reply, Refusal) and not reply.retry:
             self._on_reply(reply, now)
         elif hold and poll is self._latest_poll:  # it has failed, so it is not being held
-            retry_at = sent_at + max(self._retry_timeout, self._idle_pause(now, since=self._unanswered_since))
+            retry_at = sent_at + max(self._retry_timeout, self._retry_backoff(now))
             self._out.hasten_alarm(ALARM, max(now, retry_at))
 
     def _notice_return(self, now: float) -> None:
@@ -238,8 +253,7 @@ class Polls:
         self._asked_pause = reply.pause
         self._retry_timeout = 0.0
         self.confirmed = poll
-        idle_pause = self._idle_pause(now, since=self._news_at)
-        backoff = max(self._pause, self._reply_seconds(), idle_pause) - held
+        backoff = max(self._pause, self._reply_seconds(), self._idle_pause(now)) - held
         self._reply_due = now + max(backoff, reply.pause)
         self._out.set_alarm(ALARM, self._reply_due)
         self._pause = min(2 * self._pause, self._schedule.max_pause)

@@ -107,7 +107,8 @@ class PoolRule(ABC):
         )
 
         # The progress of the agreement
-        self._claim = 1 << self.roster.places[context.keys.peer_id]  # the stored one; its own label needs no storing
+        self._only_itself = 1 << self.roster.places[context.keys.peer_id]
+        self._claim: int | None = None  # the stored one
         self._has_restarted = False
         self._accepted_pool: TookPool | None = None
         self._abstention_reason: Reason | None = None  # set when the peer is cleared
@@ -160,7 +161,7 @@ class PoolRule(ABC):
         """Returns whether the peer's polls stay the same until the learner has news."""
 
     @abstractmethod
-    def _make_poll(self) -> GetPool: ...
+    def _make_poll(self, now: float) -> GetPool: ...
 
     @abstractmethod
     def _take_reply(self, reply: PoolReply, now: float) -> None:
@@ -231,15 +232,18 @@ class PoolRule(ABC):
         forgot an answer in a restart could not get it again, and would have to abstain. The time of this write
         depends only on the polls, and its length only on the roster.
         """
-        claim = pool.decode_bitmap(poll.reach, self._size)
-        if self._accepted_pool is not None or not claim & ~self._claim:
+        if self._accepted_pool is not None or not self._claims_more(poll):
             return
-        self._claim = claim
+        self._claim = pool.decode_bitmap(poll.reach, self._size)
         peer = self._peer
         reach = pool.bitmap(self.calls.reach, self._size)
         peer.persist(
             Claimed(peer=peer.name, at=now, claim=poll.reach, reach=reach, sealed_label=self.calls.sealed_label)
         )
+
+    def _claims_more(self, poll: GetPool) -> bool:
+        stored = self._claim or self._only_itself  # its own label needs no storing
+        return bool(pool.decode_bitmap(poll.reach, self._size) & ~stored)
 
     def _on_pool_reply(self, reply: PoolReply | Refusal, now: float) -> None:
         if isinstance(reply, Refusal):

@@ -56,8 +56,8 @@ class RelayedRule(MaliciousLearnerRule):
         else:
             super()._begin_polls(now)
 
-    def _make_poll(self) -> GetPool:
-        return self._letters.attach_letters(super()._make_poll())
+    def _make_poll(self, now: float) -> GetPool:
+        return self._letters.attach_letters(super()._make_poll(now))
 
     def _take_reply(self, reply: PoolReply, now: float) -> None:
         if isinstance(reply, Mail) and self.calls.by_letter:  # before the pool, after which no answer counts
@@ -84,7 +84,7 @@ class RelayedRule(MaliciousLearnerRule):
         This depends only on the peer's polls, which the learner sees anyway.
         """
         confirmed = self._polls.confirmed
-        poll = self._make_poll()
+        poll = self._make_poll(now)
         if not isinstance(confirmed, Post):  # a later poll is on its way
             return
         without_calls = replace(confirmed, calls=b"")

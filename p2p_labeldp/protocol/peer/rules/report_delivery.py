@@ -4,7 +4,7 @@ A peer that gets no reply cannot know whether its report or only the reply was l
 and the learner must not count it twice. So the peer encrypts its report once, stores it, and only then sends it. Every
 retransmission has the same bytes, also after a restart. The learner recognises them, and replies with the same receipt,
 so delivery is idempotent. A real learner leaves a few seconds after the last report, which is before the usual retry
-timeout, so the first retransmission comes early.
+timeout, so the first retransmission comes early. That also spares a lossy round most of that timeout.
 
 The learner's reply decides the peer's outcome:
 
@@ -70,8 +70,7 @@ class ReportDelivery:
         """Sends a report, or the empty one of a peer that abstains, until it has a final reply."""
         manifest = self._context.opened.manifest
         until = manifest.limit  # whatever a timetable says
-        first_repeat = None if manifest.is_local else _FIRST_REPEAT_SECONDS  # a local learner waits for all its peers
-        retries = self._schedule.make_learner_retries(self._out, ALARM, now, until, tail_probe=first_repeat)
+        retries = self._schedule.make_learner_retries(self._out, ALARM, now, until, tail_probe=_FIRST_REPEAT_SECONDS)
         retries.add(lambda: (self._context.learner, message, on_reply), now)
 
     def erase(self) -> None:

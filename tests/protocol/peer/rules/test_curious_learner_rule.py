@@ -4,14 +4,11 @@ Otherwise it would have answered only some of them, and their reports would show
 """
 
 import pytest
-from support.rounds import one_cluster
 from support.rounds.hand_driven_exchange import answer_calls, channel_from, pool_bitmap
 from support.rounds.hand_driven_round import DEADLINES, committed_peer, keys, peer_given_roster, restarted_peer, roster
-from support.rounds.one_cluster import IDS, LAST, SIZE, Cluster
 
 from p2p_labeldp.events import Flipped
-from p2p_labeldp.protocol.messages import Call, GetPool
-from p2p_labeldp.protocol.peer.rules.curious_calls import CuriousCalls
+from p2p_labeldp.protocol.messages import Call, CallAgain, GetPool, PoolReply, ReadyAgain, Report
 from p2p_labeldp.protocol.stored_events import Claimed
 
 LAST_ROSTER = DEADLINES.exchange - 1.5  # calls are repeated each second, and none starts in the last half second
@@ -60,33 +57,49 @@ def test_a_restarted_peer_that_is_suspended_only_after_the_calls_is_ready():
     assert says_that_it_is_ready(driver)
 
 
-def test_a_peer_that_restarts_too_late_calls_all_members_and_claims_only_those_that_answer():
-    driver = restarted_peer(committed_peer(adversary="curious"), DEADLINES.exchange + 1.0)
-    answer_calls(driver, silent=[4])
-    assert driver.await_request(GetPool).message.reach == pool_bitmap((1, 2, 3, 5))
+# -- a repeated exchange ----------------------------------------------------------------------------------------------
+
+BACK_AT = DEADLINES.exchange + 1.0
+TIME_FOR_ANY_CALL = DEADLINES.exchange - LAST_ROSTER
 
 
-def claims_of_a_peer_that_catches_up(selected):
-    """Peer 0 is suspended after its single call, and the last member goes away meanwhile."""
-    cluster = Cluster("curious", selections=[selected] * SIZE, patience=3600)
-    pause_at = one_cluster.DEADLINES.exchange - 3.01
-    cluster.play(until=pause_at)
-    assert any(call.sender == 0 for call in cluster.messages_in_view(Call))
-    cluster.network.stop(IDS[0], 5.0)
-    cluster.network.at(pause_at + 1.0, cluster.network.kill, IDS[LAST])
-    cluster.play(until=pause_at + 60.0)
-    return {event.claim for event in cluster.events_of(0, Claimed)}
+def peer_that_is_behind():
+    return restarted_peer(committed_peer(adversary="curious"), BACK_AT)
 
 
-def test_the_claim_of_a_peer_that_catches_up_does_not_show_its_single_call():
-    assert claims_of_a_peer_that_catches_up(LAST) == claims_of_a_peer_that_catches_up(1) == {b"\x7f"}
+def polls_while_told(driver, reply, *, until):
+    """Replies to each poll at once, and returns the polls with their times."""
+    polls = []
+    while True:
+        send = driver.await_request(GetPool)
+        if driver.now > until:
+            return polls
+        polls.append((driver.now, send.message))
+        driver.answer(send, reply, driver.now)
 
 
-def test_a_peer_that_kept_the_answer_to_its_single_call_would_show_its_selection(monkeypatch):
-    def keep_the_answer(self, now):
-        self.stop()
-        self.calls_everyone = True
-        self.begin(now)
+def test_a_peer_that_restarts_too_late_says_so_and_calls_no_further_member():
+    driver = peer_that_is_behind()
+    polls = polls_while_told(driver, PoolReply(0.0), until=BACK_AT + 5.0)
+    assert {poll for _, poll in polls} == {GetPool(polls[0][1].roster, pool_bitmap([1]))}
+    in_time = committed_peer(adversary="curious")
+    in_time.run(DEADLINES.exchange)
+    assert {send.to for send in driver.sent(Call)} == {send.to for send in in_time.sent(Call)}
 
-    monkeypatch.setattr(CuriousCalls, "call_everyone", keep_the_answer)
-    assert claims_of_a_peer_that_catches_up(LAST) != claims_of_a_peer_that_catches_up(1)
+
+def test_a_peer_is_ready_again_after_the_time_for_any_call_and_stores_before_it_says_so():
+    driver = peer_that_is_behind()
+    polls = polls_while_told(driver, CallAgain(0.0), until=BACK_AT + 5.0)
+    ready_from = BACK_AT + TIME_FOR_ANY_CALL
+    for now, poll in polls:
+        assert isinstance(poll, ReadyAgain) == (now >= ready_from)
+    now, last = polls[-1]
+    assert last.seconds == pytest.approx(now - ready_from)
+    assert len(driver.persisted(Claimed)) == sum(isinstance(send.message, ReadyAgain) for send in driver.sent(GetPool))
+
+
+def test_a_peer_that_is_behind_abstains_even_from_a_pool_that_names_it():
+    driver = peer_that_is_behind()
+    answer_calls(driver)
+    driver.answer(driver.await_request(GetPool), PoolReply(0.0, pool_bitmap()), driver.now)
+    assert driver.await_request(Report).message.sealed == b""

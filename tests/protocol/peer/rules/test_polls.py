@@ -43,7 +43,7 @@ def test_a_reply_to_an_older_poll_does_not_put_off_the_repeat_of_the_newer_one(a
         address(9),
         PollSchedule(deadlines=DEADLINES),
         reply_seconds=lambda: 0.0,
-        request=lambda: next(requests),
+        request=lambda _now: next(requests),
         on_reply=lambda *_: None,
     )
     polls.poll_now(1.0)
