@@ -12,7 +12,7 @@ import sys
 import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
-from support import depth
+from support import depth, open_sockets
 from support.few_dots import FewDots
 from support.file_times import FileTimes
 from support.inputs import tiny_images
@@ -43,6 +43,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    config.pluginmanager.register(open_sockets)
     if depth.NAME not in ("usual", "full"):
         raise pytest.UsageError(f"TEST_DEPTH: {depth.NAME!r} given; set it to full, or leave it out")
     if config.option.durations is not None:
@@ -123,9 +124,14 @@ def pytest_fixture_setup(fixturedef, request):
 @pytest.fixture(autouse=True, scope="module")
 def _short_collections():
     """Keeps the objects of earlier files from the garbage collector. A pass over all of them would stop the peers that
-    run in this process, on a busy computer for longer than a phase."""
+    run in this process, on a busy computer for longer than a phase.
+
+    The collection at the end finds what this file has left unclosed, so that its warning fails no test of another file.
+    """
     gc.collect()
     gc.freeze()
+    yield
+    gc.collect()
 
 
 @pytest.fixture(autouse=True, scope="session")
