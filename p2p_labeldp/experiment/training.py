@@ -26,6 +26,7 @@ from p2p_labeldp.learning import cluster_means, convergence, erm, penalty
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.class_calibration import FlippedReports
 from p2p_labeldp.learning.label_sums import Integers, LabelSums
+from p2p_labeldp.learning.scaling import within_reach
 from p2p_labeldp.learning.terms import Floats
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -236,7 +237,7 @@ def held_out_loss(split: Split, model: Any) -> float:
     errors = np.zeros((len(rows), len(split.label_space)))
     if hasattr(model, "predict_proba"):
         with erm.allowing_constant_features():
-            known = np.nan_to_num(model.predict_proba(split.test_features))
+            known = np.nan_to_num(model.predict_proba(within_reach(model, split.test_features)))
         errors[:, slice(None) if known.shape == errors.shape else model.classes_] = known  # a class can lack reports
     else:
         errors[rows, erm.predictions(model, split.test_features)] = 1
@@ -364,6 +365,7 @@ def _risk_figures(prepared: PreparedRun, model: Any, counts: HeldOutCounts) -> R
 
 def scores(model: Any, features: npt.NDArray[np.float64], case: int = 1) -> npt.NDArray[np.float64]:
     """Returns the score of the class ``case`` of two, for each row. It is a risk if the model is a ``RiskModel``."""
+    features = within_reach(model, features)
     with erm.allowing_constant_features():
         if hasattr(model, "predict_proba"):
             probabilities = model.predict_proba(features)  # one column if all reports had the same label

@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.learning.scaling import new_scaler
+from p2p_labeldp.learning.scaling import fitted_scaler
 from p2p_labeldp.user_io.hidden_warnings import hiding
 
 Floats = npt.NDArray[np.float64]
@@ -41,7 +41,7 @@ def fit(model: Any, features: Floats, labels: npt.NDArray[Any], clusters: Ids, *
     from sklearn.linear_model import LogisticRegression
     from sklearn.pipeline import make_pipeline
 
-    scaler = new_scaler().fit(features)
+    scaler = fitted_scaler(features)
     rows = scaler.transform(mean_rows(features, clusters))
     if isinstance(model, LogisticRegression):
         rows, labels, weights = _distinct_pairs(rows, labels, clusters, shares)

@@ -17,12 +17,13 @@ from p2p_labeldp.errors import check_choice
 from p2p_labeldp.learning import cluster_means, convergence, penalty
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.learning.penalty import LOGISTIC_C
-from p2p_labeldp.learning.scaling import new_scaler
+from p2p_labeldp.learning.scaling import fitted_scaler, within_reach
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.user_io.hidden_warnings import hiding
 
 CORRECTED = "logistic_regression"
 """The only model that a corrected loss can be fitted with. The others learn the noisy labels themselves."""
+_LEAST_VARIANCE = 1e-20  # of a standardised feature
 
 
 def fit(
@@ -57,9 +58,10 @@ def fit(
     from sklearn.pipeline import make_pipeline
 
     model = _make_classifier(model_name, features, labels, label_space, seed, noise)
-    pipeline = make_pipeline(new_scaler(), model)
+    scaler = fitted_scaler(features)
     with reporting_limit(model):
-        return pipeline.fit(features, labels)
+        model.fit(scaler.transform(features), labels)
+    return _with_some_variance(make_pipeline(scaler, model))
 
 
 def fit_means(
@@ -75,7 +77,14 @@ def fit_means(
     """Like ``fit``, but with the mean row of each report's cluster. ``cluster_means.fit`` has the other arguments."""
     model = _make_classifier(model_name, features, labels, label_space, seed, penalty.RESAMPLED)
     with reporting_limit(model):
-        return cluster_means.fit(model, features, labels, clusters, shares=shares)
+        return _with_some_variance(cluster_means.fit(model, features, labels, clusters, shares=shares))
+
+
+def _with_some_variance(pipeline: Any) -> Any:
+    """Keeps naive Bayes from dividing by 0. It smooths by the largest variance, and all features can be constant."""
+    if hasattr(pipeline[-1], "var_"):
+        pipeline[-1].var_ = np.maximum(pipeline[-1].var_, _LEAST_VARIANCE)
+    return pipeline
 
 
 def _make_classifier(
@@ -140,7 +149,7 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     # For two classes scikit-learn penalises one weight vector. The softmax splits it into two halves.
     penalty_factor = 2 if classes == 2 else 1
     l2 = penalty_factor / (inverse_strength * rows)
-    scaler = new_scaler().fit(features)
+    scaler = fitted_scaler(features)
     model = CorrectedLogisticRegression(l2=l2)
     with reporting_limit(model):
         model.fit_targets(scaler.transform(features), targets)
@@ -150,7 +159,7 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
 def predictions(model: Any, features: npt.NDArray[np.float64]) -> Labels:
     """Returns the class that the model predicts for each row."""
     with allowing_constant_features():
-        return np.asarray(model.predict(features))
+        return np.asarray(model.predict(within_reach(model, features)))
 
 
 def accuracy(model: Any, features: npt.NDArray[np.float64], labels: Labels) -> float:
