@@ -39,5 +39,8 @@ MAX_FAN_OUT = 16
 MAX_LEARNER_CONNECTIONS = 4096
 """Most connections that a learner accepts. After the join deadline, all peers connect at about the same time."""
 
+MAX_EXPECTED_PEERS = 10**7
+"""Most peers that a round can expect. A learner plans with an entry for each, so more could exhaust its memory."""
+
 MAX_ACCOUNTED_SIZE = 10**7
 """Largest cluster whose epsilon is calculated, in some seconds. So no option or file can cause unlimited work."""

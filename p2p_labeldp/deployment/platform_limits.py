@@ -2,9 +2,10 @@
 
 from ipaddress import IPv4Network
 
+from p2p_labeldp.defaults import MAX_EXPECTED_PEERS
 from p2p_labeldp.deployment import needs
 from p2p_labeldp.deployment.containers import FIRST_PORT
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 BRIDGE_PORTS = 1023  # ports of a Linux bridge: BR_MAX_PORTS - 1
 COMPOSE_CONTAINERS = 100  # with more containers, Compose stalls
@@ -13,9 +14,10 @@ SECRET_BYTES = 1 << 20  # maximum size of a Kubernetes Secret, and of a ConfigMa
 
 
 def check_sizes(*, peers: int, shards: int) -> None:
-    """Refuses fewer than two peers, an empty shard, or more peers in a shard than it has ports for."""
+    """Refuses too few or too many peers, an empty shard, or more peers in a shard than it has ports for."""
     if peers < 2:
         raise ConfigurationError(f"{peers} given; at least 2 are needed", field="--peers")
+    check_integer(peers, "--peers", least=2, most=MAX_EXPECTED_PEERS)
     if not 1 <= shards <= peers:
         raise ConfigurationError(
             f"{shards} given; it must be from 1 to {peers}, because each shard needs a peer", field="--shards"

@@ -16,11 +16,12 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.defaults import MAX_EXPECTED_PEERS
+from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.network import options
 from p2p_labeldp.optional.updates import given_limits, preparation, run_parameters, table_settings
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms
-from p2p_labeldp.optional.updates.protocol.manifest import open_federation
+from p2p_labeldp.optional.updates.protocol.manifest import MAX_ROUND_SECONDS, open_federation
 from p2p_labeldp.optional.updates.protocol.policy import MOST_LOCAL_STEPS, exceeds
 from p2p_labeldp.optional.updates.public_rows import PublicRows
 from p2p_labeldp.protocol.question import tag_for
@@ -78,6 +79,7 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         config = self.config
         check_deployable(config)
         local = run_parameters.parameters_for(config, self.public, peers=_peers_of(config), engine=_ENGINE)
+        local = replace(local, round_seconds=min(local.round_seconds, MAX_ROUND_SECONDS))  # it grows with the peers
         named = config.policy.enrolment_key
         key = None if named is None else options.peer_id(named, field="policy.enrolment_key")
         patience = PATIENCE_SECONDS if config.exchange.patience is None else float(config.exchange.patience)
@@ -157,6 +159,7 @@ def _peers_of(config: Config) -> int:
             "missing; the noise of private updates depends on the number of peers, so give that number",
             field="data.peers",
         )
+    check_integer(config.data.peers, "data.peers", least=2, most=MAX_EXPECTED_PEERS)
     return config.data.peers
 
 

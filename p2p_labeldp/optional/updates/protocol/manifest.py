@@ -37,6 +37,7 @@ MAX_DIMENSION = 48_000
 """Largest number of parameters. The shift and scale of as many features, nine bytes a number, still fit a manifest.
 Only the population engine accepts more."""
 MAX_ROUNDS = 10**6
+MAX_ROUND_SECONDS = 1e6
 LARGEST_PARAMETER = 1e100
 """Largest size of a parameter. Above it products overflow, and which peers' products overflow would reveal something
 about their data."""
@@ -74,7 +75,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
     learning_rate: Positive
     local_steps: Annotated[int, Meta(ge=1, le=10_000)]
     local_rate: Positive
-    round_seconds: Annotated[float, Meta(gt=0, le=1e6)]
+    round_seconds: Annotated[float, Meta(gt=0, le=MAX_ROUND_SECONDS)]
     poll_seconds: Annotated[float, Meta(ge=0.001, le=86_400.0)]
     run_key: Hash
     study: bool
