@@ -25,6 +25,7 @@ from p2p_labeldp.experiment.real_round import learner_start, public_round, toler
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
 from p2p_labeldp.network.collector_host import Farewell, LearnerSetup
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.network.stored_question import RoundQuestion
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.learner.round_over import RoundOver
@@ -90,17 +91,22 @@ def end_if_over(
         ConfigurationError: The result has other settings, so it is not what this command asks for.
     """
     finished = round_in(out, setup.keys, kind)
-    manifest = None if finished is None else finished.envelope
+    if finished is None or setup.store is None:
+        return
+    manifest = finished.envelope
     with learner_start.with_signed_columns(source, chosen, finished) as planned:
-        if setup.store is None or manifest is None or (setup.proposal and setup.proposal.envelope != manifest):
+        if setup.proposal and setup.proposal.envelope != manifest:
             return
         try:
             saved = json.loads(Path(out, "config.json").read_bytes())
             asked, reading, differing = kind.asked_for(source, planned, manifest, setup.keys)
         except OSError, ValueError, ProtocolError:  # it is not this learner's result, so ``--out`` will be refused
             return
-    if _label_in(out) not in (None, reading.label):
-        differing.append("--label")
+    question = RoundQuestion.of(reading)  # its name is a key of the configuration
+    answered = msgspec.structs.replace(
+        question, label=_label_in(out) or question.label, columns=finished.columns or question.columns
+    )
+    differing += [change.setting for change in question.changes_since(answered)]
     if Path(out, "result.json").exists() and (differing := _differing_keys(saved, asked) or differing):
         raise ConfigurationError(
             f"{out!r} holds the result of a round that differs in {', '.join(differing)}; a new round needs another"
@@ -108,7 +114,7 @@ def end_if_over(
             field="--out",
         )
     store, say = setup.store, source.say
-    setup = replace(setup, columns=reading.columns)
+    setup = replace(setup, question=question)
     tell = partial(_tell_returning_peers, Path(out), manifest, kind, setup, stopping, say=say)
     kind.end_if_saved(out, learner=setup.keys.peer_id, store=store, say=say, first=tell)
 

@@ -3,7 +3,8 @@
 Peers spend their labels once, so a learner must be able to continue its round and to save it:
 
 - The directory is ``results-`` and a digest of the options that describe the round, in the working directory.
-- If that directory says where its unfinished round is kept (``results.unfinished``), the key is that round's.
+- If that directory has a result, or the note of an unfinished round (``results.unfinished``), the key is that round's.
+  It is found by its id, so both the directory and the state directory can be moved.
 - Otherwise the key is in the user's state directory, because a result is made to be shared. It is filed under a digest
   of the result's path, so a round also survives the loss of its directory. Each round gets a new key.
 
@@ -32,11 +33,11 @@ from p2p_labeldp.network.kept_round import KeptRound
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.terminal.layout import TO_COPY
-from p2p_labeldp.results import unfinished
+from p2p_labeldp.results import run_directory, unfinished
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.user_io import durable_files
 from p2p_labeldp.user_io.presence import files_in, is_present
-from p2p_labeldp.user_io.user_state import state_directory
+from p2p_labeldp.user_io.user_state import state_directory, state_location
 
 _LEARNERS = "learners"  # in the state directory, with a folder of numbered keys for each path of a result
 _COMMAND = "command.json"  # in the folder of a chosen key
@@ -127,11 +128,13 @@ def _key_for(out: Path, options: LearnerOptions) -> Path:
     if (noted := _noted_key(out, options)) is not None:
         return noted
     try:
+        if (signer := _key_with_id(run_directory.learner_of(out))) is not None:
+            return signer
         folder = state_directory() / _LEARNERS / _digest(place)[:16]
         durable_files.create_directory(folder, mode=0o700)
         key = _latest_key(folder)
         state = _state_of(key)
-        if is_present(out / "result.json", field="--out"):  # its learner only tells returning peers so
+        if is_present(out / "result.json", field="--out"):  # of no chosen key, so the directory will be refused
             return _created(key)
         if state.has_served if state.round is None else _is_given_up(state.round):
             key, state = folder / f"{int(key.stem) + 1}.key", _UNUSED
@@ -148,12 +151,23 @@ def _noted_key(out: Path, options: LearnerOptions) -> Path | None:
     note = unfinished.note_in(out)
     if note is None or (key := Path(note.key)).parent.parent.name != _LEARNERS:  # the user's own key must be given
         return None
+    if not os.path.lexists(key):
+        key = _key_with_id(note.learner) or key
     state = _state_of(key)
     if state.round is None:
         return key if state.is_unknown else None
     command = _command_in(key.parent)
     is_same_command = command is not None and command.words == list(options.command_words)  # the date may be wrong
     return None if note.has_expired and _is_given_up(state.round) and not is_same_command else key
+
+
+def _key_with_id(learner: str | None) -> Path | None:
+    """Returns the chosen key in the state directory that has this id (hex), or None."""
+    for key in (state_location() / _LEARNERS).glob("*/*.key") if learner else ():
+        with suppress(ConfigurationError):  # the damaged key of another round must not stop this one
+            if keys_of(str(key))[1] == learner:
+                return key
+    return None
 
 
 def _latest_key(folder: Path) -> Path:

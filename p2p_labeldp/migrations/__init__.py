@@ -7,7 +7,8 @@ Each module opens one kind of stored thing:
     shard_files.py          lets the peers of a deployment without flips accept their round
     signed_rounds.py        lets a learner finish a round of version 0.1.0 or 0.2.0, with its split and its defaults
     earlier_columns.py      the same for the columns of a round that did not store how it had read them
-    earlier_identifiers.py  which of these columns were left out as identifiers
+    round_columns.py        finds the columns of a round that has stored them without the rest of its question
+    earlier_identifiers.py  which columns an earlier version has left out as identifiers
     saved_tables.py         lets the repeat of a saved run read its table as the run did
     corrected_runs.py       keeps the corrected loss for a run that was saved when the method ``plain`` meant it
     corrected_loss.py       the same for a sweep or a measurement

@@ -21,7 +21,7 @@ earlier_questions.py     keeps an answer out of the round of another question
 next_round.py            takes a peer that has missed its round on to a repeat of the question
 exits.py                 the exit statuses of a party
 changed_settings.py      names the settings in which a learner's plan differs from its signed manifest
-stored_columns.py        keeps the columns of a learner's table with its round
+stored_question.py       keeps a learner's question with its round, and refuses another one
 kept_round.py            what a learner's state file says about its round: who has joined, and when it expires
 doubtful_date.py         keeps the round of a restarted learner whose clock may be wrong
 store.py                 state files; key_state.py opens the one of a key

@@ -92,7 +92,7 @@ def of_fields(given: object, signed: object, settings: Mapping[str, str]) -> lis
 
 
 def of_question(given: bytes, signed: bytes) -> list[ChangedSetting]:
-    """Returns the change of a named question, given the two tags."""
+    """Returns the change of a named question, given the two tags. A proposed round has stored no more than that."""
     setting = "the hash of exchange.question, the label's name and the classes"
     return [ChangedSetting.of(setting, given, signed)] if given not in (b"", signed) else []
 

@@ -18,15 +18,15 @@ import msgspec
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.defaults import MAX_LEARNER_CONNECTIONS
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause, warn_caller
 from p2p_labeldp.events import Event, Traffic
-from p2p_labeldp.network import changed_settings, doubtful_date, own_features, stored_columns
+from p2p_labeldp.network import changed_settings, doubtful_date, own_features, stored_question
 from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.process_context import HostWatcher
 from p2p_labeldp.network.round_metrics import RoundStatus
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.network.stored_question import RoundQuestion
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.context import LearnerRoundContext
@@ -93,7 +93,8 @@ class LearnerSetup:
         clock: Simulated clock of a local run. Default: real time.
         keep_connections: On the simulated clock, keep the connection to each peer open.
         gateways: Where to connect for peers that share a listener.
-        columns: How the columns of its table become features, by which peers convert or check their own values.
+        question: What the peers are asked. It is stored with the round, and peers get its columns, by which they
+            convert or check their own values.
         on_missing: Called at the end of a round if some outbound-only peers have not yet been told that it is over.
         network: Simulated bad network of a local run.
         least_flip: Smallest flip probability of a roster, which the learner has promised to the owners.
@@ -119,7 +120,7 @@ class LearnerSetup:
     clock: SharedClock | None = None
     keep_connections: bool = False
     gateways: Mapping[tuple[str, int], tuple[str, int]] | None = None
-    columns: Columns | None = None
+    question: RoundQuestion | None = None
     on_missing: Callable[[Farewell], None] | None = None
     network: BadNetwork | None = None
     least_flip: float = 0.0
@@ -237,7 +238,7 @@ async def open_host(
             clock=setup.clock,
             codec=CODEC,
         )
-        host.fixed_replies |= own_features.replies(setup.columns)
+        host.fixed_replies |= own_features.replies(None if setup.question is None else setup.question.columns)
         if monitor is not None and setup.round_status is not None:
             monitor.metrics.add_round(setup.round_status)
         try:
@@ -317,6 +318,7 @@ def _restore_collector(parameters: RoundParameters, setup: LearnerSetup, log: li
     opened = manifests.open_manifest(envelope, keys=keys, learner=keys.peer_id)
     if log:
         check_same_parameters(parameters, opened.manifest)
+    stored_question.keep(setup.store, setup.question)
 
     elapsed = max(time.time() - opened.manifest.opened, 0.0, *(event.at for event in log))
     context = LearnerRoundContext(
@@ -348,7 +350,6 @@ def _open_round(parameters: RoundParameters, setup: LearnerSetup) -> tuple[bytes
     # The secret is stored before any peer gets the manifest. Otherwise a crash could make its reports unreadable.
     if setup.store is not None:
         setup.store(OpenedWith(peer="learner", manifest=envelope, round_secret=secret))
-        stored_columns.save(setup.store, envelope, setup.columns)
     if proposal is not None:
         proposal.begun()
     return secret, envelope

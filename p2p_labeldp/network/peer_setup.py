@@ -158,8 +158,8 @@ class PeerSetup(PeerSettings):
         A peer without a roster may ask another learner for its manifest, because nobody depends on it yet.
 
         Raises:
-            ConfigurationError: The peer has spent its label in that round, or has joined it with another label. The
-                manifest of this learner would make it give up that round.
+            ConfigurationError: The peer has spent its label in that round, or has joined it with another label and
+                at another address. The manifest of this learner would make it give up that round.
         """
         past = self._last_round()
         if past is None or not past.unfinished or _is_over(past, now):
@@ -167,7 +167,7 @@ class PeerSetup(PeerSettings):
         learner = past.learner_id(self.keys)
         if learner is None or learner == self.learner.peer_id:
             return
-        if not self._has_this_label(past):
+        if not self._has_this_label(past) and (self.leave or not past.gives_way_to(self.learner)):
             raise self._of_another_label(past)
         if past.committed is not None:
             raise restart.conflict_error(f"its learner has the id {learner.hex()}", field="--learner", names_leave=True)
@@ -183,8 +183,9 @@ class PeerSetup(PeerSettings):
 
         The round is over if its time limit has passed at Unix time ``now``, or if its own learner has signed
         ``opened`` as another round, because a learner leads one round at a time. A learner that lies about this gains
-        nothing: it could have dropped the peer anyway, and a label whose roster was accepted stays spent. The word of
-        any other learner does not count.
+        nothing: it could have dropped the peer anyway, and a label whose roster was accepted stays spent. Any other
+        learner ends the round only as ``Past.gives_way_to`` says, and only for another label. The same label would be
+        kept out of that learner's round (``earlier_questions``), so it keeps its own.
 
         Raises:
             ConfigurationError: The round may still run, and the peer has another label in it.
@@ -192,7 +193,8 @@ class PeerSetup(PeerSettings):
         past = self._last_round()
         if past is None or not past.unfinished:
             return []
-        if _is_over(past, now) or past.is_replaced_by(opened, self.keys):
+        moves_on = past.gives_way_to(self.learner) and not self._has_this_label(past)
+        if moves_on or _is_over(past, now) or past.is_replaced_by(opened, self.keys):
             return self._end_round(past, Abandoned(peer=self.name, round_id=past.joined.round_id))
         self.check_label(now)
         return []

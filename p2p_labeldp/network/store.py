@@ -132,6 +132,7 @@ class Store:
         self, path: Path, *, peer_id: str, another_roster: bool = False, label_budget: float | None = None
     ) -> None:
         self.path = path
+        self.peer_id = peer_id
         self._another_roster = another_roster
         self._label_budget = label_budget
         fresh = not is_present(path, field="--state")

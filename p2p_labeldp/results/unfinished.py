@@ -24,12 +24,14 @@ class UnfinishedNote(msgspec.Struct, frozen=True, kw_only=True):
         state: Full path of its state file.
         state_id: The random id of that state file, which stays when the file is moved.
         expires: Unix time from which no peer waits for the round; None if that time is not fixed.
+        learner: The id of the key (hex), which stays when the key is moved. Version 0.17.0 wrote none.
     """
 
     key: str
     state: str
     state_id: str
     expires: float | None = None
+    learner: str = ""
 
     @property
     def has_expired(self) -> bool:

@@ -12,7 +12,8 @@ from unittest import mock
 import pytest
 from support import depth
 from support.network import own_clock
-from support.network.weekly_rounds import MONTH, Organiser, is_kept_out, own_state
+from support.network.free_ports import free_ports
+from support.network.weekly_rounds import FREE_PORT, MONTH, Organiser, is_kept_out, own_state
 
 from p2p_labeldp import ConfigurationError
 from p2p_labeldp.events import Committed, Flipped, Joined
@@ -38,6 +39,9 @@ class History:
         self.is_named = False  # whether the open round names its question
         self.last_joined = None  # the round, its learner's key and its answer; None once it must be over
         self.ledger = []
+        self.place = (
+            f"127.0.0.1:{free_ports(1)[0]}" if seed % 2 else FREE_PORT
+        )  # of all learners, or a new one for each
 
     async def play(self):
         steps = {
@@ -63,7 +67,8 @@ class History:
         if self.random.random() < 0.3:
             self.learner_key = f"learner-{self.organiser.number + 1}.key"
         self.is_named = self.random.random() < 0.7
-        await self.organiser.open(key=self.learner_key, question=self.question if self.is_named else None)
+        name = self.question if self.is_named else None
+        await self.organiser.open(key=self.learner_key, question=name, listen=self.place)
         self.addresses[self.organiser.address[:64]] = self.organiser.address
         if self.random.random() < 0.6:
             await self.organiser.let_others_visit()

@@ -28,6 +28,7 @@ from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.errors import PeerUnreachable, PrivacyError
 from p2p_labeldp.events import Asked, Ended, Joined, Reported
 from p2p_labeldp.protocol import stored_events
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.stored_events import Offered
 from p2p_labeldp.runtime.sockets.http import HttpClient
 
@@ -270,6 +271,50 @@ async def test_a_round_of_another_learner_is_kept_until_it_is_left_or_has_expire
         own_clock.skip(MONTH)
         await organiser.open(key="another.key")
     assert (await organiser.until_the_end("week-2")).outcome == "reported"
+
+
+async def replace_learner_at_its_place(organiser, *, is_spent):
+    """Lets the person join a round, whose host and port another learner then takes. Returns the first address."""
+    place = f"127.0.0.1:{free_ports(1)[0]}"
+    await organiser.open(key="first.key", listen=place)
+    await (organiser.until_spent if is_spent else organiser.call)("week-1")
+    first_address = organiser.address
+    await organiser.open(key="second.key", listen=place)
+    return first_address
+
+
+@with_open_round
+async def test_a_free_peer_moves_on_to_another_learner_at_its_place_and_the_old_answer_does_not(organiser):
+    await replace_learner_at_its_place(organiser, is_spent=False)
+    assert (await organiser.until_the_end("week-2")).outcome == "reported"
+    await organiser.open(key="third.key")
+    assert is_kept_out(await organiser.call("week-1"))
+    with own_state() as store:
+        assert (len(store.ledger().rounds("week-1")), len(store.ledger().rounds("week-2"))) == (0, 1)
+
+
+@with_open_round
+async def test_the_old_answer_stays_out_of_the_round_of_another_learner_at_its_place(organiser):
+    await replace_learner_at_its_place(organiser, is_spent=False)
+    assert is_kept_out(await organiser.call("week-1"))
+    with own_state() as store:
+        assert restart.read(store.facts()).ended is None  # its learner may return
+
+
+@pytest.mark.parametrize("obstacle", ["a roster", "silence", "another place", "the old id"])
+@with_open_round
+async def test_a_peer_does_not_move_on(organiser, obstacle):
+    first_address = await replace_learner_at_its_place(organiser, is_spent=obstacle == "a roster")
+    if obstacle == "silence":
+        await organiser.aclose()
+    elif obstacle == "another place":
+        await organiser.open(key="third.key")
+    with own_state() as store:
+        before = store.facts()
+    with pytest.raises(ConfigurationError, match="leave=True, label_id='week-1'"):
+        await organiser.call("week-2", learner=first_address if obstacle == "the old id" else organiser.address)
+    with own_state() as store:
+        assert store.facts() == before
 
 
 @pytest.mark.parametrize("is_silent", [False, True])

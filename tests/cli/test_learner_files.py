@@ -182,6 +182,21 @@ def test_no_other_run_takes_the_directory_of_an_interrupted_round(learner, own_s
 
 
 @pytest.mark.medium
+@EACH_KIND
+def test_a_round_is_found_to_its_end_wherever_its_folders_move(learner, own_state, monkeypatch, tmp_path, kind):
+    _, first, _ = learner(*kind, "--out=out", stop=signal.SIGTERM)
+    Path("out").rename("moved")
+    (tmp_path / "home").mkdir()
+    shutil.move(own_state, tmp_path / "home")
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))
+    assert learner(*kind, "--out=moved")[:2] == (NO_REPORT, first)
+    assert "its result is in moved" in learner(*kind, "--out=moved")[2]
+    Path("moved").rename("final")
+    assert "its result is in final" in learner(*kind, "--out=final")[2]
+    assert len(list(tmp_path.glob("home/*/learners/*/*.key"))) == 1
+
+
+@pytest.mark.medium
 def test_a_forgotten_key_is_named(learner):
     main(["keygen", "own.key"])
     _, first, _ = learner("--out=out", "--key=own.key", stop=signal.SIGTERM)

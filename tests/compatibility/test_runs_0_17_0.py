@@ -70,6 +70,17 @@ def test_an_interrupted_learner_resumes_its_round(monkeypatch):
 
 
 @pytest.mark.medium
+def test_an_interrupted_round_keeps_the_columns_that_it_has_stored_and_gets_its_question(monkeypatch, capsys):
+    opened = signed_round("waiting").manifest.opened
+    monkeypatch.setattr(time, "time", lambda: opened + 5)
+    for _ in range(2):
+        assert run_interrupted_learner("iris --peers 3 --out waiting", key="waiting.key") == 2
+        assert "the column 'mean radius' is not used" in " ".join(capsys.readouterr().err.split())
+        assert run_interrupted_learner("by-hand --peers 3 --out waiting", key="waiting.key") == INTERRUPTED
+    assert b"Posed" in Path("waiting.key.state").read_bytes()
+
+
+@pytest.mark.medium
 async def test_a_key_serves_only_the_question_of_its_first_round():
     rows = pd.read_csv("ward.csv")[["Age", "Blood marker"]].to_numpy()
     options = {"classes": [0, 1], "key": "served.key", "listen": "127.0.0.1:0", "peers": 40}

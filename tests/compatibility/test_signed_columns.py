@@ -21,7 +21,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options.round_source import learner_store
 from p2p_labeldp.data.user_tables.columns import category_columns, feature_columns
 from p2p_labeldp.experiment import configured_data
-from p2p_labeldp.network import doubtful_date, stored_columns
+from p2p_labeldp.network import doubtful_date, stored_question
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.runtime.sockets.host import Host
 
@@ -146,7 +146,7 @@ def test_a_round_resumes_from_its_stored_columns_whatever_the_rules_become(learn
     status, messages = learner(*command)
     assert status == STOPPED
     assert KEPT_AS_STORED in messages
-    monkeypatch.setattr(stored_columns, "of_round", lambda *_: None)
+    monkeypatch.setattr(stored_question, "columns_in", lambda *_: None)
     assert learner(*command)[0] == 2
 
 

@@ -187,7 +187,8 @@ class _Interview:
         """Raises ``DialogueDeclined`` if the earlier round may still run, and the person wants to stay in it."""
         label_id = unfinished.joined.label_id
         question = earlier_answers.describe_question(self.folder, label_id)
-        if time.time() >= unfinished.joined.over_by or unfinished.is_replaced_by(self.shown.opened, self.folder.keys):
+        is_replaced = unfinished.is_replaced_by(self.shown.opened, self.folder.keys)
+        if is_replaced or unfinished.gives_way_to(self.organiser.learner) or time.time() >= unfinished.joined.over_by:
             use = earlier_answers.describe_use(self.folder, label_id)
             self.terminal.say(f"The round of {question} is over, and this is another one. {use}")
             return
@@ -212,13 +213,15 @@ class _Interview:
         return columns
 
     def _leave(self, unfinished: Past) -> None:
-        """Ends the earlier round. Its learner is told, unless that round is over or the learner has opened this one."""
+        """Ends the earlier round. Its learner is told, unless that round is over or this one has taken its place."""
         label_id = unfinished.joined.label_id
         question = earlier_answers.read_questions(self.folder).get(label_id)
         earlier = self.organiser if question is None else parse_organiser(question.address, None)
         label_space = self.shown.opened.label_space if question is None else LabelSpace(classes=question.classes)
         setup = _setup_to_leave(self.folder, unfinished, label_space, earlier)
-        may_still_wait = earlier.learner.peer_id != self.organiser.learner.peer_id and not setup.is_over_at(time.time())
+        learner = self.organiser.learner
+        is_replaced = earlier.learner.peer_id == learner.peer_id or unfinished.gives_way_to(learner)
+        may_still_wait = not is_replaced and not setup.is_over_at(time.time())
         for event in setup.leave_events():
             self.folder.store(event)
         if may_still_wait:

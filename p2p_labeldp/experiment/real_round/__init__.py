@@ -12,6 +12,7 @@
 - ``learner_status``: its lines of progress; ``waiting_lines`` says what the waiting clusters will do, and
   ``shard_hint`` what to do about a missing shard
 - ``deployed_result``: makes a result of the reports; ``result_so_far`` saves one while some clusters still wait
+- ``saved_reports``: saves the reports before the training, and says where they are if that fails
 - ``first_figures``: lets a round publish figures about its held-out labels only once
 - ``tolerated_colluders``, ``needed_members``: how many malicious members a masked sum tolerates, and how many must come
 """

@@ -12,7 +12,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded, Traffic
-from p2p_labeldp.experiment import config_checks, planned_margin, preparation
+from p2p_labeldp.experiment import config_checks, planned_margin, preparation, run_round
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import (
     deployed_result,
@@ -27,10 +27,12 @@ from p2p_labeldp.experiment.real_round.ignored_settings import about_ignored_set
 from p2p_labeldp.experiment.real_round.kept_events import KeptEvents
 from p2p_labeldp.experiment.real_round.learner_status import LearnerStatus, OperatorMessages
 from p2p_labeldp.experiment.real_round.result_so_far import ResultSoFar
+from p2p_labeldp.experiment.real_round.saved_reports import SavedReports
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
-from p2p_labeldp.network import collector_host
+from p2p_labeldp.network import collector_host, stored_question
 from p2p_labeldp.network.collector_host import LearnerSetup
+from p2p_labeldp.network.stored_question import RoundQuestion
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import Collected
@@ -69,10 +71,13 @@ async def lead(
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
         OSError: The state file or ``out`` can't be written.
+        LabelDPError: No result could be computed. The message says where the reports are.
     """
     began = time.monotonic() - prepared.seconds
     progress = progress or NoProgress()
     say, warn = messages.say, messages.warn
+    question = RoundQuestion.of(public_round.reading_of(prepared), prepared.config.exchange.question)
+    stored_question.check(setup.store, question)
     opening = _check_opening(prepared, setup, out)
     prepared = opening.prepared
     parameters = prepared.deployed_parameters
@@ -89,24 +94,28 @@ async def lead(
     )
     real_pace = replace(prepared.pace, clock="real")
     progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=real_pace)
-    columns = public_round.reading_of(prepared).columns
 
     def announce(address: Address) -> None:
         result_directory.note(out, setup.store, key=setup.key_file)
         opening.announce(address, say=say, warn=warn)
 
-    announcing = replace(setup, columns=columns, announce=announce)
+    announcing = replace(setup, question=question, announce=announce)
     listener = _Listener(parameters, announcing, say, progress, status, kept)
     try:
         async with listener.collect_reports(stopped) as (collected, events):
             await so_far.wait_until_saved()
+            noisy = await asyncio.to_thread(run_round.noisy_of, prepared, collected)
+            reports = SavedReports(noisy, question.classes, is_kept=setup.store is not None)
+            if out is not None:
+                await result_directory.in_thread(reports.write, out)
             status.report_merging()
             say(f"the round is over; reports: {len(collected.reports):,}; training the model")
             progress.learning()
-            done = await asyncio.to_thread(train, collected, events)
-            done = first_figures.with_first_figures(done, prepared, setup.store)
-            _warn_of_unlikely_rows(prepared, collected, done, say)
-            await result_directory.save(partial(save_run, done), out, setup, stopped)
+            with reports.named_on_failure():
+                done = await asyncio.to_thread(train, collected, events)
+                done = first_figures.with_first_figures(done, prepared, setup.store)
+                _warn_of_unlikely_rows(prepared, collected, done, say)
+                await result_directory.save(partial(save_run, done), out, setup, stopped)
             on_result(done)
     finally:
         await so_far.wait_until_saved()

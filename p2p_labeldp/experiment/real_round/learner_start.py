@@ -25,7 +25,7 @@ from p2p_labeldp.experiment.preparation import PreparedRun, SignedTimes, smalles
 from p2p_labeldp.experiment.real_round import signed_columns
 from p2p_labeldp.experiment.real_round.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.experiment.real_round.signed_columns import SignedRound
-from p2p_labeldp.network import changed_settings, stored_columns
+from p2p_labeldp.network import changed_settings, stored_question
 from p2p_labeldp.network.collector_host import LearnerSetup, pending_manifest_envelope
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.user_io.wording import counted
@@ -56,7 +56,7 @@ def stored_round_of(setup: LearnerSetup) -> SignedRound | None:
     envelope = pending_manifest_envelope(setup)
     if envelope is None:
         return None
-    return SignedRound(envelope, setup.keys, stored_columns.of_round(setup.store, envelope))
+    return SignedRound(envelope, setup.keys, stored_question.columns_in(setup.store))
 
 
 @contextmanager

@@ -52,7 +52,11 @@ def note(out: RunDirectory | None, store: Store | None, *, key: str, may_expire:
     kept = kept_round.of(store) if may_expire else None
     expires = None if kept is None else kept.limit
     where = UnfinishedNote(
-        key=os.path.abspath(key), state=os.path.abspath(store.path), state_id=store.state_id, expires=expires
+        key=os.path.abspath(key),
+        state=os.path.abspath(store.path),
+        state_id=store.state_id,
+        expires=expires,
+        learner=store.peer_id,
     )
     with _saying_it_is_kept(out, key):
         out.write_note(where, round_id=stored_round(store))
@@ -66,13 +70,13 @@ async def save(write: _Write, out: RunDirectory | None, setup: LearnerSetup, sto
     """
     if out is not None and setup.store is not None:
         with _saying_it_is_kept(out, setup.key_file):
-            await _in_thread(write, out)
+            await in_thread(write, out)
     elif out is not None:
         await _save_with_retries(write, out, stopped)
 
 
-async def _in_thread(write: _Write, out: RunDirectory) -> None:
-    """Waits for the thread even if it is cancelled, because the caller then releases the directory."""
+async def in_thread(write: _Write, out: RunDirectory) -> None:
+    """Runs ``write``, and waits for it even if it is cancelled, because the caller then releases the directory."""
     writing = asyncio.ensure_future(asyncio.to_thread(write, out))
     try:
         await asyncio.shield(writing)
@@ -109,7 +113,7 @@ async def _save_with_retries(write: _Write, out: RunDirectory, stopped: asyncio.
     warned = False
     while True:
         try:
-            return await _in_thread(write, out)
+            return await in_thread(write, out)
         except OSError as exc:
             problem = _problem(out, exc)
         if stopped.is_set() and (place := await asyncio.to_thread(_save_to_temporary_directory, write)) is not None:

@@ -69,6 +69,8 @@ class ResultSoFar:
             await asyncio.to_thread(self._write, out, found, events)
         except OSError as exc:
             _log.warning("the result so far can't be saved in %r: %s", place, exc.strerror or exc)
+        except Exception as exc:  # the round must go on, and its end saves the reports before it trains
+            _log.warning("no result so far could be computed: %s: %s", type(exc).__name__, exc)
         else:
             self._reports = len(found.reports)
             self._say(f"the model of the {self._reports:,} reports so far is saved in {place}")

@@ -48,7 +48,8 @@ def find_reading(signed: SignedRound, planned: Any, plan_again: Callable[[], Any
 
     def is_signed(reading: KeptReading) -> bool:
         with suppress(ConfigurationError, ProtocolError), kept_reading.applied(reading):
-            return _has_signed_means(plan_again(), signed)
+            plan = plan_again()  # no reading applies to an array of numbers, which keeps today's columns
+            return signed.columns in (None, _columns_of(plan)) and _has_signed_means(plan, signed)
         return False
 
     if signed.columns:

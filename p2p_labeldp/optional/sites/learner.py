@@ -16,7 +16,9 @@ from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 from p2p_labeldp.events import Accepted, Event
 from p2p_labeldp.experiment.real_round.deployed_result import learn_from_sites
 from p2p_labeldp.experiment.run_experiment import Run
+from p2p_labeldp.network import stored_question
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.network.stored_question import RoundQuestion
 from p2p_labeldp.optional.sites import flips, guarantee, learner_round, messages, opening, relay, saved, table
 from p2p_labeldp.optional.sites.endings import ChangingLines, Say
 from p2p_labeldp.optional.sites.invitation import Invitation
@@ -100,12 +102,14 @@ class SitesLearner:
         self._study = invitation.study
         self._keys = keys
         self._store = store
+        self._question = RoundQuestion.of(table.reading_of(self._study, fill_gaps=True))
         self._show = ChangingLines(say)
         self._applications: dict[bytes, Apply] = {}
         self._notified: set[bytes] = set()  # sites outside the round that were told that no further round follows
         self._fault: OSError | None = None
 
         before = self.progress.now
+        stored_question.check(store, self._question)
         check_unfinished(before, store)
         if before.opening is not None:
             agreed = opening.verify(before.opening, self.lobby.sites, keys)
@@ -193,6 +197,7 @@ class SitesLearner:
         signed = opening.sign(line_up, reaches, keys=self._keys, round_key=round_key, now=now, flip_probability=flip)
         agreed = opening.verify(signed, self.lobby.sites, self._keys)
         learner_round.begin(signed, agreed, secret, self._store)
+        stored_question.keep(self._store, self._question)
         self.progress.change(opening=signed, flip_probability=flip)
         self.round = self._stored_round(signed, agreed)
         self.round.start()

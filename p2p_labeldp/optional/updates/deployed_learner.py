@@ -17,8 +17,10 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.experiment.real_round import one_question, result_directory, shard_hint
+from p2p_labeldp.network import stored_question
 from p2p_labeldp.network.collector_host import LearnerSetup, open_host
 from p2p_labeldp.network.round_metrics import RoundStatus, unix_time
+from p2p_labeldp.network.stored_question import RoundQuestion
 from p2p_labeldp.optional.updates import learner, saved_run, shared_result, signed_run
 from p2p_labeldp.optional.updates.engines.interface import FederationTerms, trained
 from p2p_labeldp.optional.updates.protocol.aggregator import Aggregator
@@ -69,6 +71,8 @@ async def lead(
         OSError: The state file or ``out`` can't be written.
     """
     log = [] if setup.store is None else setup.store.facts()
+    question = RoundQuestion.of(run.public.reading, run.config.exchange.question)
+    stored_question.check(setup.store, question, "run")
     parameters = await asyncio.to_thread(run.parameters)
     one_question.check(setup.store, learner=setup.keys.peer_id, question=parameters.question, out=out)
     if (signed := _signed_manifest(setup, log)) is not None:
@@ -106,7 +110,7 @@ async def lead(
         if setup.sink is not None:
             setup.sink(event)
 
-    listening = replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)
+    listening = replace(setup, announce=announce, sink=on_event, question=question)
     async with open_host(replace(listening, round_status=status.latest)) as (host, announce_address):
 
         def on_start(aggregator: Aggregator) -> None:

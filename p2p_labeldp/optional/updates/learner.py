@@ -12,7 +12,7 @@ from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import Event
-from p2p_labeldp.network import changed_settings, stored_columns
+from p2p_labeldp.network import changed_settings, stored_question
 from p2p_labeldp.network.collector_host import LearnerSetup
 from p2p_labeldp.optional.updates import signed_run
 from p2p_labeldp.optional.updates.engines.interface import PUBLIC_SEED, FederationTerms, model_of
@@ -40,7 +40,7 @@ async def served(
     """Opens a run, or continues an interrupted one, and serves it until every peer has the model or ``stopped`` is set.
 
     Args:
-        setup: Has the keys, the state file, and the columns, which are stored with a new run.
+        setup: Has the keys, the state file, and the question, which is stored with the run.
         choices: Source of the noise.
         host: Host that is already listening.
         stopped: Ends the run early. The model is then that of the last finished round.
@@ -56,8 +56,7 @@ async def served(
     aggregator, elapsed = _create_or_restore_aggregator(
         parameters, keys=setup.keys, choices=choices, log=log, store=store, join_seconds=join_seconds, patience=patience
     )
-    if not log:
-        stored_columns.save(store, aggregator.envelope, setup.columns)
+    stored_question.keep(store, setup.question)
     if on_start is not None:
         on_start(aggregator)
         elapsed = max(elapsed, time.time() - aggregator.opened.manifest.opened)  # it can take a while

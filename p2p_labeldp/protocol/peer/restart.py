@@ -57,7 +57,7 @@ from p2p_labeldp.protocol.stored_events import (
     TookPool,
 )
 from p2p_labeldp.randomness import Randomness
-from p2p_labeldp.runtime.address import has_port
+from p2p_labeldp.runtime.address import Address, format_place, has_port
 from p2p_labeldp.user_io.remedies import Wording, with_options
 from p2p_labeldp.user_io.wording import in_utc
 
@@ -112,6 +112,16 @@ class Past:
     def is_replaced_by(self, opened: OpenedManifest, keys: KeyRing) -> bool:
         """Whether the learner of this round has signed ``opened`` as another round."""
         return not self.is_of(opened.round_id) and self.learner_id(keys) == opened.learner
+
+    def gives_way_to(self, learner: Address) -> bool:
+        """Whether the peer may drop this round as soon as ``learner`` answers it with a manifest.
+
+        Each question has a new key, so a further round usually shows only as another learner at the same host and port.
+        That proves nothing about this round, whose learner may return. So it counts only without a roster: the label is
+        free, no member depends on the peer, and dropping the round is the same as leaving it.
+        """
+        has_same_place = self.joined.learner_place == format_place(learner.host, learner.port)
+        return has_same_place and self.joined.learner != learner.peer_id and self.committed is None
 
     def of_another_label(self, label_id: str, *, other_learner: bytes | None = None) -> ConfigurationError:
         """Returns the error for a peer that is started with another example while this round may still run.

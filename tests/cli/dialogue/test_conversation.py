@@ -9,6 +9,7 @@ from unittest.mock import AsyncMock
 import pytest
 from support.commands.scripted_dialogue import ScriptedTerminal, question
 from support.rounds.mail_round import ENROLMENT_KEYS
+from support.rounds.round_setup import LEARNER_ADDRESS
 
 from p2p_labeldp.cli.dialogue import conversation, own_folder, participation, preview
 from p2p_labeldp.cli.running_peers import take_part
@@ -155,6 +156,21 @@ def test_a_round_that_its_organiser_has_replaced_blocks_nothing(account, monkeyp
     assert (status, terminal.has_asked("Type 'leave'"), terminal.has_asked(PRIVATE)) == (0, False, True)
     assert re.search(f"is over, and this is another one. Your [a-z ]*answer {words}", terminal.screen)
     assert released_ids() == (["answer-1", "answer-2"] if is_released else ["answer-1"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_released", [False, True])
+def test_another_organiser_at_the_same_place_ends_only_a_round_without_a_roster(account, monkeypatch, is_released):
+    join_and_be_killed(account, is_released=is_released)
+    monkeypatch.setattr("time.time", lambda: 100.0)
+    account.round = question(1)
+    another = {"The organiser's address": f"{'ab' * 32}@{LEARNER_ADDRESS.host}:{LEARNER_ADDRESS.port}"}
+    monkeypatch.setattr(Past, "learner_id", lambda *_: b"the first organiser")
+    status, terminal = account.talk(NEW | another)
+    assert (status, terminal.has_asked("Type 'leave'")) == ((5, True) if is_released else (0, False))
+    assert terminal.has_asked(PRIVATE) != is_released
+    assert "Telling the earlier organiser" not in terminal.screen
+    assert released_ids() == ["answer-1"]
 
 
 def test_a_round_that_is_long_over_is_left_without_a_question(account):

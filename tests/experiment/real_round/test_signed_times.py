@@ -122,7 +122,7 @@ def test_other_last_digits_are_the_same_table_but_another_cell_is_not(learner, c
         (ROUND, "--set=network.gossip_period=3", "network.gossip_period is 3, but was signed as 1.505"),
         (ROUND, "--set=exchange.deadlines.report=99", "exchange.deadlines.report is 99, but was signed as 20"),
         (ROUND, "--set=exchange.patience=99", "exchange.patience is 99, but was signed as 86400"),
-        (ROUND, "--leave-out=c", "the number of the table's features is 2, but was signed as 3"),
+        (ROUND, "--leave-out=c", "the column 'c' is not used, but was signed as used"),
         ([*TABLE, "--clusters=4"], "--clusters=3", "(clusters.count or clusters.size) is 3, but was signed as 4"),
         (UPDATES, "--set=updates.poll_seconds=2", "updates.poll_seconds is 2, but was signed as 0.25"),
     ],

@@ -19,7 +19,8 @@ from support.rounds.five_sites import (
     signed_reach,
 )
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.cli.optional import study_learner
+from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.optional.sites import messages
 from p2p_labeldp.optional.sites.learner import EndedStudy, SitesLearner, progress_of
@@ -27,7 +28,10 @@ from p2p_labeldp.optional.sites.messages import Apply, CurrentList, EncodedReply
 from p2p_labeldp.optional.sites.protocol import votes
 from p2p_labeldp.protocol import pool, wire
 from p2p_labeldp.protocol.messages import GetPool
+from p2p_labeldp.protocol.report import AcceptedReport
+from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.stored_events import OpenedWith
+from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.user_io import durable_files
 
 ALL_THREE = 0b111
@@ -89,6 +93,25 @@ def test_a_study_with_a_saved_result_does_not_start_again(sites, store):
     progress_of(sites.invitation, store).change(saved_in="heart")
     with pytest.raises(ConfigurationError, match="this study has ended"):
         new_learner(sites, store)
+
+
+@on_own_clock
+async def test_the_round_of_another_question_is_named_and_kept(sites, store):
+    await learner_in_a_round(sites, store).round.stop()
+    before = store.facts()
+    other = admitted_sites(new_invitation(label="drinks"), THREE)
+    progress_of(other.invitation, store).change(sites=other.envelope)
+    with pytest.raises(ConfigurationError, match="--label is drinks, but was signed as"):
+        new_learner(other, store)
+    assert store.facts() == before
+
+
+def test_the_reports_are_saved_before_the_training(sites, tmp_path):
+    report = AcceptedReport(features=(1.0,) * len(sites.invitation.study.features))
+    collected = Collected(rosters=(), reports=(report,))
+    with pytest.raises(LabelDPError, match=r"ZeroDivisionError.*noisy\.csv' has the 1 report\. The round is kept"):
+        study_learner._save_result(sites.invitation, collected, RunDirectory(tmp_path), lambda: 1 / 0)
+    assert len((tmp_path / "noisy.csv").read_text().splitlines()) == 2
 
 
 def test_a_state_file_with_another_round_is_refused(sites, store):

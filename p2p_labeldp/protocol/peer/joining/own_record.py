@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
 from p2p_labeldp.protocol.stored_events import JoinedAs
 from p2p_labeldp.runtime import waiting
-from p2p_labeldp.runtime.address import Address, has_port
+from p2p_labeldp.runtime.address import Address, format_place, has_port
 from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import WAIT_SECONDS, Retries, RetryPolicy, Try, is_final
@@ -90,6 +90,7 @@ class OwnRecord:
                 round_secret=peer.round_secret,
                 learner=context.learner.peer_id,
                 allows_copies=record.allows_copies,
+                learner_place=format_place(context.learner.host, context.learner.port),
             )
         )
 
