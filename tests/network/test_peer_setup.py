@@ -159,7 +159,7 @@ def test_another_learner_cannot_end_a_round_before_its_time_limit(left):
 
 def test_a_log_that_does_not_name_its_learner_is_kept_until_its_time_limit():
     [joined] = started_peer().persisted(JoinedAs)
-    one = replace(party(None, structs.replace(joined, learner=b"")), example=example(9))
+    one = replace(party(None, structs.replace(joined, learner=b"", learner_place="")), example=example(9))
     with pytest.raises(ConfigurationError, match="--leave"):
         one.make_way_for(NEXT_ROUND, 0.0)
 

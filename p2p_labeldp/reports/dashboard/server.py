@@ -155,6 +155,8 @@ class Dashboard:
             target=lambda: asyncio.run(self._serve(port, started)), name="dashboard", daemon=True
         )
         self._thread.start()
+        if started.exception() is not None:
+            self._thread.join()  # it is closing its event loop
         return started.result()
 
     def close(self) -> None:
