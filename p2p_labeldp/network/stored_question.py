@@ -19,6 +19,9 @@ from p2p_labeldp.network import changed_settings
 from p2p_labeldp.network.changed_settings import ChangedSetting
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Posed
+from p2p_labeldp.user_io.wording import counted
+
+_MOST_COLUMNS = 8  # that are named; a table can have thousands
 
 
 class RoundQuestion(msgspec.Struct, frozen=True, kw_only=True):
@@ -53,7 +56,10 @@ class RoundQuestion(msgspec.Struct, frozen=True, kw_only=True):
         rounding of another computer.
         """
         settings = {"given_label": "--label", "classes": "data.classes", "name": "exchange.question"}
-        return [*changed_settings.of_fields(self, first, settings), *_changes_of_columns(self.columns, first.columns)]
+        of_columns = list(_changes_of_columns(self.columns, first.columns))
+        if more := of_columns[_MOST_COLUMNS:]:  # so far down the list, a refusal shows no values
+            of_columns[_MOST_COLUMNS:] = [ChangedSetting(counted(len(more), "further column"), "", "")]
+        return [*changed_settings.of_fields(self, first, settings), *of_columns]
 
 
 def check(store: Store | None, question: RoundQuestion, what: str = "round") -> None:

@@ -75,7 +75,7 @@ def test_an_interrupted_round_keeps_the_columns_that_it_has_stored_and_gets_its_
     monkeypatch.setattr(time, "time", lambda: opened + 5)
     for _ in range(2):
         assert run_interrupted_learner("iris --peers 3 --out waiting", key="waiting.key") == 2
-        assert "the column 'mean radius' is not used" in " ".join(capsys.readouterr().err.split())
+        assert "the column 'x4' is not used" in " ".join(capsys.readouterr().err.split())
         assert run_interrupted_learner("by-hand --peers 3 --out waiting", key="waiting.key") == INTERRUPTED
     assert b"Posed" in Path("waiting.key.state").read_bytes()
 

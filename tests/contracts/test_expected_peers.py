@@ -11,7 +11,7 @@ from p2p_labeldp.defaults import MAX_EXPECTED_PEERS
 pytestmark = pytest.mark.usefixtures("own_directory", "own_state")
 
 TOO_MANY = MAX_EXPECTED_PEERS + 1
-LEARNER = "learner rows.csv --classes no,yes --listen 127.0.0.1:0"
+LEARNER = "learner rows.csv --classes no,yes"
 
 
 @pytest.mark.medium

@@ -85,6 +85,13 @@ def test_each_difference_is_named_and_the_first_question_stays(store, change, na
     stored_question.check(store, SMOKES)
 
 
+def test_thousands_of_other_columns_give_a_short_message(store):
+    stored_question.keep(store, SMOKES)
+    columns = (AGE, SEX, *(NumberColumn(name=f"x{number}") for number in range(5000)))
+    with pytest.raises(ConfigurationError, match="the column 'x7', 4992 further columns; go back"):
+        stored_question.check(store, msgspec.structs.replace(SMOKES, columns=columns))
+
+
 def test_a_name_that_is_not_unicode_is_kept(store):
     question = msgspec.structs.replace(SMOKES, label="\udcff", columns=(NumberColumn(name="\udcfe"),))
     stored_question.keep(store, question)

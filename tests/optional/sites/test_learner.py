@@ -99,7 +99,7 @@ def test_a_study_with_a_saved_result_does_not_start_again(sites, store):
 async def test_the_round_of_another_question_is_named_and_kept(sites, store):
     await learner_in_a_round(sites, store).round.stop()
     before = store.facts()
-    other = admitted_sites(new_invitation(label="drinks"), THREE)
+    other = admitted_sites(new_invitation(label='"drinks"'), THREE)
     progress_of(other.invitation, store).change(sites=other.envelope)
     with pytest.raises(ConfigurationError, match="--label is drinks, but was signed as"):
         new_learner(other, store)
