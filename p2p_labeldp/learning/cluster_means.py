@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.learning.scaling import fitted_scaler
+from p2p_labeldp.learning.scaling import fitted_scaler, training_rows
 from p2p_labeldp.user_io.hidden_warnings import hiding
 
 Floats = npt.NDArray[np.float64]
@@ -42,7 +42,7 @@ def fit(model: Any, features: Floats, labels: npt.NDArray[Any], clusters: Ids, *
     from sklearn.pipeline import make_pipeline
 
     scaler = fitted_scaler(features)
-    rows = scaler.transform(mean_rows(features, clusters))
+    rows = training_rows(scaler, mean_rows(features, clusters))
     if isinstance(model, LogisticRegression):
         rows, labels, weights = _distinct_pairs(rows, labels, clusters, shares)
         with hiding("The number of unique classes"):  # it does not count the weights

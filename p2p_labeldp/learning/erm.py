@@ -17,7 +17,7 @@ from p2p_labeldp.errors import check_choice
 from p2p_labeldp.learning import cluster_means, convergence, penalty
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.learning.penalty import LOGISTIC_C
-from p2p_labeldp.learning.scaling import fitted_scaler, within_reach
+from p2p_labeldp.learning.scaling import fitted_scaler, training_rows, within_reach
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.user_io.hidden_warnings import hiding
 
@@ -60,7 +60,7 @@ def fit(
     model = _make_classifier(model_name, features, labels, label_space, seed, noise)
     scaler = fitted_scaler(features)
     with reporting_limit(model):
-        model.fit(scaler.transform(features), labels)
+        model.fit(training_rows(scaler, features), labels)
     return _with_some_variance(make_pipeline(scaler, model))
 
 

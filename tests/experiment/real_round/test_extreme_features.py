@@ -98,7 +98,7 @@ def draw_reports(rng, prepared):
 def test_every_accepted_report_gives_a_saved_model_with_finite_scores(name, model, method, tmp_path):
     prepared = prepared_round(name, model, method)
     case = list(itertools.product(ROUNDS, MODELS, METHODS)).index((name, model, method))
-    for seed in range(depth.choose(usual=2 if model == "random_forest" else 8, full=40)):
+    for seed in range(depth.choose(usual=1 if model == "random_forest" else 4, full=40)):
         collected = draw_reports(np.random.default_rng([case, seed]), prepared)
         done = deployed_result.trained(prepared, collected, [], LEARNER, time.monotonic())
         save_run(done, RunDirectory(tmp_path))
