@@ -13,10 +13,11 @@ LEAKS = {
     "nothing": "free_ports(1)",
     "dropped": "socket.socket()",
     "in a cycle": "cycle = [socket.socket()]; cycle.append(cycle)",
+    "a transport": "asyncio.run(asyncio.open_connection(sock=(pair := socket.socketpair())[0])); pair[1].close()",
     "kept until the exit": "KEPT.append(socket.socket())",
 }
 TEST = """
-import socket
+import asyncio, socket
 from support.network.free_ports import free_ports
 KEPT = []
 def test_it():
@@ -33,5 +34,6 @@ def test_a_worker_fails_for_an_open_socket(leak, tmp_path):
     command = [sys.executable, "-m", "pytest", *settings, "-n", "1", tmp_path / "test_leak.py"]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     done = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
-    assert (done.returncode, "socket.socket" in done.stdout) == ((0, False) if leak == "nothing" else (1, True))
+    is_named = "unclosed" in done.stdout or "left sockets open" in done.stdout
+    assert (done.returncode, is_named) == ((0, False) if leak == "nothing" else (1, True))
     assert "ResourceWarning" not in done.stderr or leak == "kept until the exit"
