@@ -1,7 +1,8 @@
 """Every command, with a little real work, and what macOS and Windows do differently with files and processes.
 
 ``test_stand_ins.py`` runs this file under the stand-in for macOS, and ``make test-windows`` under Wine.
-``.ci/as-a-user`` runs it on the newest Python. On a real Mac or Windows, give it to pytest by its name.
+``.ci/as-a-user`` runs it on the newest Python, and ``.ci/lowest`` with the lowest releases.
+On a real Mac or Windows, give it to pytest by its name.
 """
 
 import gc
