@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from p2p_labeldp import config, randomness
-from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds, is_given, own_errors, warn_of_unused
+from p2p_labeldp.api.arguments import Default, DefaultText, check_audited_rounds, own_errors, warn_of_unused
 from p2p_labeldp.api.common_arguments import changes_of, engine_for, one_value
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.auditing import audit as audits
@@ -227,9 +227,7 @@ def audit(
     flip_probability = one_value(flip=flip, flip_probability=flip_probability)
     seed = int(one_value(seed=seed, random_state=seed_of(random_state, "random_state")) or 0)
     changes = changes_of(None, conditions or {}, loss=loss, message_loss=message_loss, adversary=adversary)
-    resolved = resolve(
-        WITHOUT_DATA, changes, ENTRY_POINTS["audit"]._replace(engine=engine if is_given(engine) else None)
-    )
+    resolved = resolve(WITHOUT_DATA, changes, ENTRY_POINTS["audit"])
     chosen = resolved.config
     engine = engine_for(resolved, engine)
     kind, code = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)

@@ -97,7 +97,6 @@ class DataArguments:
         classes: Sequence[Any] | None = None,
         groups: Any = None,
         seed: int | None = None,
-        engine: str | None = None,
     ) -> JobRequest:
         """Returns the request of a call of the ``job``, a name in ``ENTRY_POINTS``.
 
@@ -105,7 +104,7 @@ class DataArguments:
         """
         changes = [*changes, ConfigChange(GROUPS.key, given_groups.setting_of(groups), GROUPS.name)]
         source, changes = self._source_and_changes(changes, classes)
-        resolved = resolve(source, changes, ENTRY_POINTS[job]._replace(engine=engine), seed=seed)
+        resolved = resolve(source, changes, ENTRY_POINTS[job], seed=seed)
         left_out = () if self.X is None else left_out_of(self.X, resolved, label=self.label)
         table = None if self.X is None else self._table(resolved, classes, left_out)
         return JobRequest(

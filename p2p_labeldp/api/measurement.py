@@ -141,7 +141,7 @@ def measure(
         noise = {"flip": flip, "flip_probability": flip_probability, "epsilon": epsilon, "mechanism": kind and kind.key}
         changes = changes_of(source.settings_beside(settings), None, **noise, adversary=adversary, model=model)
         seed = one_value(seed=seed, random_state=seed_of(random_state, "random_state"))
-        request = source.request(changes, "measure", MeasureListener(), seed=seed or 0, engine=engine)
+        request = source.request(changes, "measure", MeasureListener(), seed=seed or 0)
     listener = request.listener
     assert isinstance(listener, MeasureListener)
 

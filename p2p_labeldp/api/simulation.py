@@ -174,9 +174,7 @@ def simulate(
     )
 
     # Build the configuration from the data and the arguments.
-    request = source.request(
-        changes, "run", JobListener(), classes=classes, groups=groups, seed=run_seed, engine=engine
-    )
+    request = source.request(changes, "run", JobListener(), classes=classes, groups=groups, seed=run_seed)
     if y is not None and request.table is not None and classes is None:
         # A table sorts its classes by their names, and so puts the text "2" before "10", unlike NumPy.
         order = class_values.ascending(class_values.as_given(request.table.label_space.classes, y, None))

@@ -104,7 +104,7 @@ def sweep(
             raise ConfigurationError("it names other data than the table; give a configuration as data", field="vary")
         key = None if mechanism is None else grid.fixed_mechanism(own_mechanism.kind_of(mechanism).key, varied)
         changes = [*changes_of(source.settings_beside(settings), mechanism=key), *grid.changes_at(varied)]
-        request = source.request(changes, "sweep", SweepListener(), groups=groups, seed=seed, engine=engine)
+        request = source.request(changes, "sweep", SweepListener(), groups=groups, seed=seed)
     listener = request.listener
     assert isinstance(listener, SweepListener)
 

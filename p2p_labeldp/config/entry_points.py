@@ -18,7 +18,6 @@ class EntryPoint(NamedTuple):
         deployed: Whether its parties are real ones.
         releases: Whether it can release labels or updates. Otherwise it promises no privacy.
         reader: Chooses the words of a remedy that its user can follow: options, arguments or keys.
-        engine: The engine that the call names. Only the hint for an unknown key goes by it.
     """
 
     command: str
@@ -26,7 +25,6 @@ class EntryPoint(NamedTuple):
     deployed: bool = False
     releases: bool = True
     reader: Reader = for_python
-    engine: str | None = None
 
     def as_command(self) -> EntryPoint:
         """Returns the same job for a user who types a command."""

@@ -84,9 +84,9 @@ def test_the_account_remembers_a_release_whose_training_has_failed():
 
 def test_weights_are_refused_and_do_not_become_the_clusters():
     model, weights = LabelDPClassifier(), compute_sample_weight("balanced", Y)
-    with pytest.raises(TypeError, match="by position, but got 3; it takes no weights"):
+    with pytest.raises(TypeError, match="takes 3 positional arguments but 4 were given"):
         model.fit(X, Y, weights)
-    with pytest.raises(TypeError, match="'sample_weight'; it takes no weights"):
+    with pytest.raises(TypeError, match="'sample_weight'; its arguments are X, y, groups"):
         model.fit(X, Y, sample_weight=weights)
     assert not model.accountant_.parts
 

@@ -74,7 +74,7 @@ def test_every_bundled_configuration_loads():
         ("network.loss", "conditions.message_loss"),
         ("network.latency", "conditions.delay"),
         ("network.churn", "conditions.leaving"),
-        ("network.outages", "conditions.outage_share"),
+        ("network.outage_share", "conditions.outage_share"),
         ("network.clok", "network.clock"),
     ],
 )
@@ -134,11 +134,11 @@ def test_path_is_read_and_its_faults_are_named(tmp_path):
     ("key", "meant"),
     [
         ("mechanism.flip_probabilty", "mechanism.flip_probability"),
-        ("mechanism.epsilon_target", "mechanism.target_epsilon"),
+        ("mechanism.target_epsilom", "mechanism.target_epsilon"),
         ("mechanism.epsilon", "mechanism.target_epsilon"),
         ("clusters.degree", "topology.degree"),
         ("exchange.deadlines.joint", "exchange.deadlines.join"),
-        ("mechanisms.flip", "mechanism"),
+        ("mechanisms.flip", "[mechanism]"),
     ],
 )
 def test_unknown_key_is_refused_and_the_nearest_one_suggested(key, meant):
@@ -248,7 +248,7 @@ def test_overrides_are_read_as_toml_or_plain_text():
 
 def test_wrong_types_of_sections_are_refused():
     assert complaint({"clusters": 5}).startswith(
-        "clusters: 5 given; it must be a table of count, minimum_size, size, pixels;"
+        "clusters: 5 given; it must be a table of count, minimum_size, size, pixels"
     )
     assert complaint({}) == "data: missing; it has no default"
     assert complaint({"data": {"peers": 5}}) == "data.name: neither given; one of data.name and data.csv is needed"

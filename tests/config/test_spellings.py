@@ -48,10 +48,10 @@ def test_nested_settings_are_the_dotted_ones():
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"fan_out": 2}, r"^settings: 'fan_out' given; network\.fan_out can be set only with engine="),
-        ({"data": 40}, r"^settings: 'data' given; did you mean data\.csv\?"),
-        ({"epsilon": 2}, r"^settings: 'epsilon' given; did you mean mechanism\.target_epsilon\?"),
-        ({"seed": 2}, "^settings: 'seed' given; a simulation has the argument seed"),
+        ({"fan_out": 2}, r"^settings: 'fan_out' given; .* did you mean network\.fan_out\?"),
+        ({"data": 40}, r"^settings: 'data' given; .* the keys of \[data\] are name, csv"),
+        ({"epsilon": 2}, r"^settings: 'epsilon' given; .* did you mean mechanism\.target_epsilon\?"),
+        ({"seed": 2}, "^settings: 'seed' given; .* a simulation has the argument seed"),
         ({1: 2}, "^settings: '1' given"),
         ({"data": {"peers": 40}, "data.peers": 50}, r"^settings: 40 and 50 given for data\.peers"),
         ({"data": {"peers": {"a": 1}}}, r"^data\.peers: "),

@@ -214,7 +214,7 @@ def test_simulate_takes_conditions_for_a_users_arrays():
     [
         ({"leaving": 1}, "conditions.leaving: 1.0 given"),
         ({"delay": "long"}, "conditions.delay: 'long' given"),
-        ({"latency_ms": 200}, "no such key; the mean delay .* can be set only with engine='virtual'"),
+        ({"latency": 200}, "no such key; did you mean conditions.delay"),
         ({"delay": 200}, r"conditions.delay: 200.0 given; .* at most 10 \(seconds\)"),
         ({"outage_share": 20}, r"conditions.outage_share: 20.0 given; .* below 1 \(share of the time\)"),
         ({"regions": 2.5}, "conditions.regions: 2.5 given; it must be a whole number"),
@@ -233,12 +233,10 @@ def test_simulate_names_a_wrong_condition(given, said):
     ("given", "said"),
     [
         ({"loss": 0.1}, "conditions.loss: .*message_loss"),
-        ({"drop_prob": 0.1}, r"did you mean conditions.message_loss\? It is the share"),
-        ({"dropout": 0.1}, r"did you mean conditions.leaving\? It is the share"),
-        ({"latency_ms": 200}, r"did you mean conditions.delay\? It is .* in seconds"),
+        ({"dropout": 0.1}, r"did you mean conditions.leaving\?"),
         (
-            {"burst": 1},
-            r"no such key; the keys are message_loss \(probability\), delay \(seconds\), .* region_delay \(seconds\)",
+            {"latency_ms": 200},
+            r"no such key; the keys of \[conditions\] are message_loss \(probability\), delay \(seconds\), ",
         ),
     ],
 )

@@ -277,7 +277,7 @@ def _request(
     for name, value in (("y", source.y), ("public", public)):
         if value is not None:
             raise ConfigurationError("given without X; add X, or leave it out", field=name)
-    request = source.request(changes, "federate", FederateListener(), classes=classes, seed=own_seed, engine=engine)
+    request = source.request(changes, "federate", FederateListener(), classes=classes, seed=own_seed)
     if seed is _SEED and request.config.data.csv is None:
         return replace(request, settings=request.settings._replace(seed=int(_SEED)))
     return request

@@ -9,6 +9,15 @@ import click
 from p2p_labeldp.user_io import user_paths
 
 
+class SeveralNumbers(click.BadParameter):
+    """An option for one number has got what looks like a list of them."""
+
+
+def _no_number(value: str, remedy: str, param: click.Parameter | None, ctx: click.Context | None) -> click.BadParameter:
+    kind = SeveralNumbers if re.search(r"\d[,; ]+[\d.]", value) else click.BadParameter
+    return kind(f"{reprlib.repr(value)} given; {remedy}", ctx, param)
+
+
 class _WholeNumber(click.ParamType[int]):
     """Unlike Click's type, it also takes ``50.0``, which is how a script may write a number that it has computed."""
 
@@ -18,7 +27,7 @@ class _WholeNumber(click.ParamType[int]):
         try:
             return int(re.sub(r"\.0+$", "", str(value)))
         except ValueError:
-            self.fail(f"{reprlib.repr(value)} given; a whole number is needed", param, ctx)
+            raise _no_number(value, "a whole number is needed", param, ctx) from None
 
 
 class _Number(click.ParamType[float]):
@@ -31,7 +40,7 @@ class _Number(click.ParamType[float]):
             return float(value)
         except ValueError:
             point = "; the decimal sign is a point" if "," in value else ""
-            self.fail(f"{reprlib.repr(value)} given; a number is needed{point}", param, ctx)
+            raise _no_number(value, f"a number is needed{point}", param, ctx) from None
 
 
 class _UserPath(click.ParamType[str]):
@@ -46,6 +55,9 @@ class _UserPath(click.ParamType[str]):
         if (field, param.metavar) == ("--out", "DIR"):
             user_paths.check_directory_name(path, field=field)
         return path
+
+    def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[Any]:
+        return click.Path().shell_complete(ctx, param, incomplete)
 
 
 WHOLE = _WholeNumber()

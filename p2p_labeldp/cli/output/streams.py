@@ -13,6 +13,10 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 
+class ReaderGone(BrokenPipeError):
+    """The reader of stdout wants no more, as with ``| head``. That needs no message."""
+
+
 class _Guarded:
     """Stands in for a standard stream, and ignores a failed write."""
 
@@ -45,8 +49,8 @@ class _GuardedResult(_Guarded):
 
     def _fail(self, error: OSError) -> None:
         super()._fail(error)
-        if error.errno == errno.EPIPE:  # the reader wants no more, as with `| head`, which needs no message
-            raise error
+        if error.errno == errno.EPIPE:
+            raise ReaderGone(*error.args) from error
         reason = error.strerror or error
         raise OSError(f"stdout can't be written: {reason}; the files that were saved are kept") from error
 
