@@ -39,6 +39,8 @@ from p2p_labeldp.user_io.remedies import for_python, worded, wordings_of
 
 TOO_LARGE_FOR_PEERS = "too large for peers"
 """Code of a ``ConfigurationError`` for a size that the protocol cannot carry, but the population engine can."""
+UNUSABLE_PATH = "unusable path"
+"""Code of a ``ConfigurationError`` for a file or directory that the system refuses, or that does not exist."""
 BACKSLASH_REMEDY = "in double quotes a backslash begins an escape, so write a path with /, or in TOML's single quotes"
 
 
@@ -123,7 +125,8 @@ def refusing_path(path: object, verb: str, *, field: str, if_missing: str = "") 
         reason = exc.strerror if isinstance(exc, OSError) else exc
         remedy = f"; {if_missing}" if if_missing and isinstance(exc, FileNotFoundError) else ""
         remedy = about_backslashes(str(path)) or remedy
-        raise ConfigurationError(f"{str(path)!r} can't be {verb}: {reason}{remedy}", field=field) from exc
+        problem = f"{str(path)!r} can't be {verb}: {reason}{remedy}"
+        raise ConfigurationError(problem, field=field, code=UNUSABLE_PATH) from exc
 
 
 def about_backslashes(path: str) -> str:

@@ -10,12 +10,12 @@ from p2p_labeldp.api import array_warnings
 from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import deployed_peers
 from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
-from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.results import epsilon_scale, peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.user_io.added_fields import fills_added_fields
-from p2p_labeldp.user_io.remedies import for_python, with_options
+from p2p_labeldp.user_io.objections import as_argument
+from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.wording import in_utc
 
 
@@ -109,12 +109,11 @@ class Course:
         assert ended is not None
         explained = self.explained or Explained(peer=ended.peer)
         cause = "" if ended.outcome is Outcome.REPORTED else explain_outcome(ended, self.objection, explained)
-        is_from_event = self.objection and self.objection in cause
         return PeerOutcome(
             outcome=ended.outcome,
             reason=ended.reason,
             spent=spent,
-            cause=for_python(_with_arguments(cause) if is_from_event or explained.cause else cause),
+            cause=for_python(cause),
             return_by=in_utc(time.time()) if explained.is_fault else None,
             earlier=explained.is_earlier,
             **guarantee,
@@ -132,13 +131,13 @@ class Course:
             return outcome
         return_by = ended_at + timedelta(seconds=self.away.seconds)
         over_by = None if self.away.over_by is None else in_utc(self.away.over_by)
-        return replace(outcome, return_by=return_by, over_by=over_by, cause=_with_arguments(self.away.cause))
+        return replace(outcome, return_by=return_by, over_by=over_by, cause=self.away.python_cause or self.away.cause)
 
 
 def _fields_of(held: PeerGuarantee, policy: Policy) -> dict[str, Any]:
     """Returns a guarantee as fields of an outcome, and warns if it is weaker than its owner may think."""
     epsilon, delta = held.relied_on(trust_learner=policy.trust_learner)
-    if warning := epsilon_scale.delta_warning(delta, "max_delta="):
+    if warning := epsilon_scale.delta_warning(delta, as_argument):
         array_warnings.warn([warning], UserWarning)
     return {
         "epsilon": epsilon,
@@ -148,10 +147,3 @@ def _fields_of(held: PeerGuarantee, policy: Policy) -> dict[str, Any]:
         "open_to_all": held.open_to_all,
         "mechanism": "resampling" if held.exchange else "masked_counts",
     }
-
-
-def _with_arguments(text: str) -> str:
-    """Replaces the options in the text of an event, which has only the words for a command."""
-    for option in ("--trust-learner", "--updates", "--listen", "--learner", "--label-id"):
-        text = text.replace(option, with_options("{}", option).python)
-    return needed_limits.as_arguments(text)

@@ -46,8 +46,11 @@ class ColumnRoles(msgspec.Struct, frozen=True, kw_only=True):
         return cls(label=reading.label, public=list(public), left_out=[*removed, *unused])
 
 
-def line(roles: ColumnRoles, way_to_all: str | None) -> str:
-    """Names the columns of each role. Long lists are cut, unless there is no other ``way_to_all`` of the names."""
+def line(roles: ColumnRoles, way_to_all: str | None, *, unless_cut: str = "") -> str:
+    """Names the columns of each role. Long lists are cut, unless there is no other ``way_to_all`` of the names.
+
+    ``unless_cut`` ends a line that has all names.
+    """
     public = listed(roles.public)
     left_out = listed(roles.left_out)
     is_cut = way_to_all is not None and (len(public) > _PUBLIC_WIDTH or len(left_out) > _LEFT_OUT_WIDTH)
@@ -59,8 +62,8 @@ def line(roles: ColumnRoles, way_to_all: str | None) -> str:
         parts.append(f"label: {listed([roles.label])}")
     if left_out:
         parts.append(f"left out: {left_out}")
-    if is_cut and way_to_all:
-        parts.append(way_to_all)
+    if ending := way_to_all if is_cut else unless_cut:
+        parts.append(ending)
     return "; ".join(parts)
 
 

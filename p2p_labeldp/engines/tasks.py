@@ -17,7 +17,7 @@ from itertools import islice
 from typing import Any
 
 from p2p_labeldp._version import __version__
-from p2p_labeldp.errors import ConfigurationError, TransportError
+from p2p_labeldp.errors import UNUSABLE_PATH, ConfigurationError, TransportError
 from p2p_labeldp.runtime.processes import parent_death
 
 CONNECT_SECONDS = 10.0
@@ -125,7 +125,7 @@ def _on_dask[Item, Result](
                 raise ConfigurationError(f"a worker has no module {exc.name!r}; {remedy}", field="dask") from exc
             except ConfigurationError as exc:
                 message = "on a Dask worker, " + exc.wording
-                if "can't be read" in str(exc):
+                if exc.code == UNUSABLE_PATH:
                     message += "; each worker needs this file at the same path"
                 raise ConfigurationError(message, field=exc.field) from exc
             if worker_python != _PYTHON:

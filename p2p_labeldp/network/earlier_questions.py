@@ -11,6 +11,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.stored_events import Offered
+from p2p_labeldp.user_io.objections import OwnerOption, unfit
 
 
 def offer_to(opened: OpenedManifest, *, peer: Name, label_id: str) -> Offered:
@@ -44,10 +45,11 @@ def objection(store: Store, offer: Offered) -> str:
     first = _first_offers(store.facts()).get(offer.label_id)
     if first is None or first.has_question_of(offer):
         return ""
-    return (
+    return unfit(
         f"the answer {offer.label_id[:64]!r} was given for the round {first.round_id.hex()[:SHORT_ID]}, and this round"
         " does not say that it asks the same question. If you have not answered its question in any round, give your"
-        " answer to it with a new --label-id"
+        " answer to it with a new ",
+        OwnerOption("--label-id"),
     )
 
 

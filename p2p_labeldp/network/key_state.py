@@ -34,16 +34,26 @@ _SECOND_RELEASE = ", and the label can then be released a second time"
 _LOST_STATE_REMEDY = with_options("if it is lost, {} creates a new one", "--new-state") + _SECOND_RELEASE
 
 
+class LostStateFile(ConfigurationError):
+    """A key was used with another state file than the one that is there. ``problem`` says that without a remedy."""
+
+    problem = ""
+
+
+def _lost(problem: str) -> LostStateFile:
+    error = LostStateFile(f"{problem}; " + _LOST_STATE_REMEDY, field="--state")
+    error.problem = problem
+    return error
+
+
 @contextmanager
 def override_lost_state_remedy() -> Iterator[None]:
     """Replaces the remedy for a lost state file inside the block, for a caller whose user cannot give ``new_state``."""
     try:
         yield
-    except ConfigurationError as exc:
-        if not exc.message.endswith(_LOST_STATE_REMEDY):
-            raise
-        problem = exc.message.removesuffix(_LOST_STATE_REMEDY)
-        raise ConfigurationError(f"{problem}if it is lost, use a new key{_SECOND_RELEASE}", field=exc.field) from exc
+    except LostStateFile as exc:
+        remedy = f"if it is lost, use a new key{_SECOND_RELEASE}"
+        raise ConfigurationError(f"{exc.problem}; {remedy}", field=exc.field) from exc
 
 
 def has_state(key: Path, state: str | Path | None = None) -> bool:
@@ -83,17 +93,12 @@ def open_beside(
         _guard_volume(path.parent, Path(marker))
     known = _read_state_id(mark, peer_id)
     if not is_present(path, field="--state") and known is not None and not new_state:
-        raise ConfigurationError(
-            f"{str(path)!r} is missing, but the key was used before; " + _LOST_STATE_REMEDY, field="--state"
-        )
+        raise _lost(f"{str(path)!r} is missing, but the key was used before")
     store = Store(path, peer_id=peer_id, another_roster=another_roster, label_budget=label_budget)
     try:
         if known != store.state_id:
             if known is not None and not new_state:
-                raise ConfigurationError(
-                    f"{str(path)!r} is not the state file that this key was used with; " + _LOST_STATE_REMEDY,
-                    field="--state",
-                )
+                raise _lost(f"{str(path)!r} is not the state file that this key was used with")
             if known is not None:
                 store.replace_lost_file()
             _write_mark(mark, peer_id, store.state_id)

@@ -236,7 +236,7 @@ def _refuses_question(context: PeerProcessContext, setup: PeerSetup, offer: Offe
         return False
     objection = earlier_questions.objection(setup.store, offer)
     if objection:
-        context.sink(Rejected(peer=setup.name, about=f"policy: {objection}"))
+        context.sink(Rejected(peer=setup.name, about=objection))
         _store_and_publish(context, setup, setup.gives_up(Outcome.REFUSED, Reason.POLICY))
     return bool(objection)
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, TransportError
-from p2p_labeldp.events import Event, Explained, Outcome, Reason
+from p2p_labeldp.events import Explained, Outcome, Reason
 from p2p_labeldp.network import visits
 from p2p_labeldp.network.manifest_request import RETRY_SECONDS, retry_until_reply
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -54,13 +54,9 @@ async def leave(setup: PeerSetup, client: HttpClient, key: SigningKey, sink: Sin
         try:
             is_told = await _notify_learner(client, key, setup.learner)
         finally:  # also after a signal, because the round cannot be continued
-            sink(Explained(peer=setup.name, cause=f"{_LEFT_ROUND_TEXT}{report}; {_NOTIFICATION_TEXTS[is_told]}"))
+            cause = f"{_LEFT_ROUND_TEXT}{report}; {_NOTIFICATION_TEXTS[is_told]}"
+            sink(Explained(peer=setup.name, cause=cause, is_unannounced=not is_told))
     sink(ended)
-
-
-def says_learner_is_untold(event: Event) -> bool:
-    """Returns whether an event of ``leave`` says that the notice has to be repeated."""
-    return isinstance(event, Explained) and event.cause.endswith(_NOTIFICATION_TEXTS[False])
 
 
 async def _notify_learner(client: HttpClient, key: SigningKey, learner: Address) -> bool:

@@ -145,12 +145,7 @@ def parse_learner_address(text: str, field: str) -> tuple[Address, bool]:
     if schemes:
         plain = plain.removesuffix("/")
         plain += "" if re.search(":[0-9]+$", plain) else ":443"
-    try:
-        return address_of(plain, field), bool(schemes)
-    except ConfigurationError as exc:  # it must quote what was typed
-        if not schemes:
-            raise
-        raise ConfigurationError(exc.message.replace(repr(plain[:200]), repr(typed[:200])), field=field) from exc
+    return address_of(plain, field, typed=typed), bool(schemes)
 
 
 def explain_learner_url(text: str) -> str:
@@ -208,13 +203,13 @@ def peer_id(text: str, *, field: str) -> bytes:
     return peer_id
 
 
-def address_of(text: str, field: str) -> Address:
-    """Parses an option of the form ``id@host:port``."""
+def address_of(text: str, field: str, *, typed: str = "") -> Address:
+    """Parses an option of the form ``id@host:port``. An error quotes ``typed``, if the text was made from that."""
     from p2p_labeldp.network import secret_or_id
-    from p2p_labeldp.runtime.address import Address
+    from p2p_labeldp.runtime.address import Address, parse_address
 
     try:
-        address = Address.parse(text)
+        address = Address(*parse_address(text, typed=typed))
     except ConfigurationError as exc:
         lacks_id = bytes_of(as_typed(text).rpartition("@")[0]) is None
         source = f"; {_PRINTED_ADDRESSES[field]}" if lacks_id and field in _PRINTED_ADDRESSES else ""

@@ -1,10 +1,9 @@
 """Says in words why a deployed peer did not report. Commands and Python programs share these sentences."""
 
 from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected
-from p2p_labeldp.user_io.remedies import with_options
+from p2p_labeldp.user_io.objections import Phrase, as_argument, spelt
+from p2p_labeldp.user_io.remedies import Wording, with_options
 
-_POLICY_PREFIX = "policy: "  # begins the text of a refusal for which the round does not fit the peer
-_BUDGET_PREFIX = "label budget: "  # likewise, if it is the ledger that enforces the limit
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "joining had ended, or the cluster was full, had gone on without this peer or could no longer report",
     Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
@@ -30,16 +29,21 @@ _CAUSES: dict[Outcome | Reason, str] = {
 }
 
 
+def objection_parts(event: Event) -> tuple[Phrase, ...]:
+    """Returns why the round does not fit the peer, if the event says so; otherwise nothing."""
+    return (event.objection or ()) if isinstance(event, Rejected) else ()
+
+
 def objection_in(event: Event) -> str:
-    """Returns why the round does not fit the peer, if the event says so; otherwise an empty text."""
-    about = event.about if isinstance(event, Rejected) else ""
-    return about.removeprefix(_POLICY_PREFIX) if about.startswith((_POLICY_PREFIX, _BUDGET_PREFIX)) else ""
+    """Like ``objection_parts``, as a text for a command and for Python."""
+    parts = objection_parts(event)
+    return Wording(spelt(parts), python=spelt(parts, as_argument))
 
 
 def explain_outcome(ended: Ended, objection: str = "", explained: Explained | None = None) -> str:
     """Returns in words why a peer did not report. ``objection`` is the last text of ``objection_in``."""
     if explained is not None and explained.cause:
-        return explained.cause
+        return Wording(explained.cause, python=explained.python_cause or None)
     if ended.reason in (Reason.POLICY, Reason.LABEL_SPENT) and objection:
-        return f"the round does not fit this peer: {objection}"
+        return "the round does not fit this peer: " + objection
     return _CAUSES.get(ended.reason or ended.outcome, "the exchange with the other members failed")

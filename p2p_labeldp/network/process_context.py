@@ -27,12 +27,17 @@ from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.runtime.sockets.tls import Tls
+from p2p_labeldp.user_io.objections import OwnerOption, Unfit, unfit
 
 _log = logging.getLogger(__name__)
 
 Ending = tuple[Outcome, Reason | None]  # of a peer that has not got into a round
-_NOT_UPDATES = "the learner runs a round of labels, which would send the features; this peer agreed to updates only"
-_NOT_LABELS = "the learner runs private updates, but this peer was started for labels; see --updates"
+_NOT_UPDATES = unfit(
+    "the learner runs a round of labels, which would send the features; this peer agreed to updates only"
+)
+_NOT_LABELS = unfit(
+    "the learner runs private updates, but this peer was started for labels; see ", OwnerOption("--updates")
+)
 
 
 class HostWatcher(Protocol):
@@ -92,14 +97,14 @@ class PeerProcessContext:
         try:
             setup.keys.verify(other_kind, manifest, max_bytes=MAX_ENVELOPE_BYTES)
         except ProtocolError:
-            about = f"manifest: {cause(exc)}"
+            about = unfit(f"manifest: {cause(exc)}")
         return self._refuse_round(setup, about)
 
-    def _refuse_round(self, setup: PeerSetup | PollingPeer, about: str) -> Ending:
+    def _refuse_round(self, setup: PeerSetup | PollingPeer, about: Unfit) -> Ending:
         """Says why the peer refuses the round. Raises ``ConfigurationError`` instead if that would end one."""
         if isinstance(setup, PeerSetup) and setup.is_in_a_round:
             raise restart.conflict_error(about)
-        self.sink(Rejected(peer=setup.name, about=f"policy: {about}"))
+        self.sink(Rejected(peer=setup.name, about=about))
         return Outcome.REFUSED, Reason.POLICY
 
     async def resolve_features[Setup: (PeerSetup, PollingPeer)](

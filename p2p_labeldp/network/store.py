@@ -152,7 +152,7 @@ class Store:
             self._db.close()
             if no_locks := durable_files.why_no_locks(path.parent):  # SQLite calls that "locked", or an I/O error
                 raise _unusable_file_error(path, f"can't be used: {no_locks}") from exc
-            if "locked" in str(exc):
+            if getattr(exc, "sqlite_errorname", "").startswith(("SQLITE_BUSY", "SQLITE_LOCKED")):
                 raise _in_use_error(path) from exc
             raise _unusable_file_error(path, why) from exc
         except ConfigurationError:

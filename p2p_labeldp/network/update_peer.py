@@ -25,7 +25,7 @@ async def _send_updates(context: PeerProcessContext, setup: PollingPeer, host: H
         if reply is None:
             return Outcome.ABSTAINED, Reason.NOT_READY
         if objection := setup.objection_to_question(reply.manifest):
-            context.sink(Rejected(peer=setup.name, about=f"policy: {objection}"))
+            context.sink(Rejected(peer=setup.name, about=objection))
             return Outcome.REFUSED, Reason.POLICY
         resolved = await context.resolve_features(setup, setup.keys.signing_key, reply)
         if isinstance(resolved, Ended):

@@ -12,7 +12,6 @@ cases:
 
 import asyncio
 import math
-import re
 from collections.abc import Awaitable
 
 from p2p_labeldp.events import Away, Ended, Event, Explained, Name, Outcome, Reason, printable
@@ -101,6 +100,5 @@ class VisitWatcher:
 
 
 def _append_last_failure(cause: str, host: Host) -> str:
-    """Adds the error of the last request, without the id with which the learner's address begins."""
-    failure = printable(re.sub(r"[0-9a-f]{64}@", "", host.last_failure))
-    return f"{cause} ({failure})" if failure else str(cause)
+    """Adds the error of the last request."""
+    return cause + f" ({printable(host.last_failure)})" if host.last_failure else cause

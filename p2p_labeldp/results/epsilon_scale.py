@@ -11,6 +11,7 @@ Where the user chooses delta, as in private updates, a strong guarantee must fol
 
 from typing import Literal
 
+from p2p_labeldp.user_io.objections import OwnerOption, Spelling, as_option
 from p2p_labeldp.user_io.wording import rounded_up
 
 STRONG_UP_TO = 1.0
@@ -50,11 +51,12 @@ def is_large_delta(delta: float) -> bool:
     return delta * _STRONG_ONE_IN > 1 + 1e-9
 
 
-def delta_warning(delta: float, option: str) -> str:
-    """Returns the warning for a peer or site whose round has a large delta, or else nothing. ``option`` limits it."""
+def delta_warning(delta: float, spelling: Spelling = as_option) -> str:
+    """Returns the warning for a peer or site whose round has a large delta, or else nothing."""
     if not is_large_delta(delta):
         return ""
+    limit = spelling(OwnerOption("--max-delta", f"{1 / _STRONG_ONE_IN:g}"))
     return (
         f"delta is {rounded_up(delta)}, above 1/{_STRONG_ONE_IN}, because the cluster is small, so a result can"
-        f" reveal more than epsilon says; {option}{1 / _STRONG_ONE_IN:g} refuses such a round"
+        f" reveal more than epsilon says; {limit} refuses such a round"
     )

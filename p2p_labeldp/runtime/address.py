@@ -121,13 +121,17 @@ def parse_host(text: str) -> str:
     return host
 
 
-def parse_address(text: str) -> tuple[bytes, str, int]:
-    """Splits ``id@host:port``, or raises ``ConfigurationError``. The id is in hex, an IPv6 address in brackets."""
+def parse_address(text: str, *, typed: str = "") -> tuple[bytes, str, int]:
+    """Splits ``id@host:port``. The id is in hex, an IPv6 address in brackets.
+
+    Raises:
+        ConfigurationError: It has another form. The error quotes ``typed``, if the text was made from that.
+    """
     text = as_typed(text)
     match = _ADDRESS.fullmatch(text)
     if match is None:
         needed = f"id@host:port is needed, with an id of {2 * ID_BYTES} hex digits"
-        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_hint(text)}", field="address")
+        raise ConfigurationError(f"{(typed or text)[:200]!r} given; {needed}{_hint(text)}", field="address")
     host, port = parse_host(match[2] or match[3]), int(match[4])
     authority(host, port)
     return bytes.fromhex(match[1]), host, port

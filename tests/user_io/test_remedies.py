@@ -57,12 +57,7 @@ UNMARKED = {
     # What a learner tells its operator about the commands of the peers.
     "experiment/real_round/tolerated_colluders.py": ["--colluders", "--max-colluder-epsilon"],
     "optional/updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
-    # Texts of events. `take_part` names the arguments.
-    "network/earlier_questions.py": ["--label-id"],
-    "network/process_context.py": ["--updates"],
-    "protocol/peer/peer.py": ["--listen"],
-    "protocol/peer/checks/needed_limits.py": ["--max-epsilon"],
-    # The same, and the help of the options of limits, and the refusals of `join`.
+    # The help of the options of limits, and the refusals of `join`.
     "protocol/peer/checks/limits.py": [limit.option for limit in LIMITS],
 }
 

@@ -107,6 +107,7 @@ def test_seed_in_a_file_is_not_reported_as_a_fault_of_the_option(tmp_path, capsy
         ("plan --clients 5", "No such option: --clients; see"),
         ("run --repeats 5", "No such option: --repeats; see"),
         ("federate --set epsilon=1", "did you mean updates.central_epsilon? The sections"),
+        ("federate --set mechanism.epsilon=1", "did you mean updates.central_epsilon? The keys"),
         ("learner --set peers=5", "did you mean exchange.quorum? The sections"),
         ("sweep iris --vary seed=1,2", "--trials sets the number of seeds"),
         ("server", "No such command 'server'; use `learner`; see"),

@@ -36,6 +36,7 @@ from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.http.proxy import advice_for
+from p2p_labeldp.user_io.objections import parts_of, spelt
 
 _REASON_COLUMNS = 300
 _NOTHING_TO_LEAVE = "You are in no round, so there is nothing to leave."
@@ -208,7 +209,7 @@ class _Interview:
         if objection := disagreement(
             opened, policy=limits.agreed_policy(opened.manifest), dimension=dimension, study=False
         ):
-            raise _Refused(f"This round cannot be answered here: {objection.removeprefix('policy: ')}.")
+            raise _Refused(f"This round cannot be answered here: {spelt(parts_of(objection))}.")
         return columns
 
     def _leave(self, unfinished: Past) -> None:

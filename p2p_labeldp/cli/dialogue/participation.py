@@ -12,14 +12,14 @@ from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.network.exits import Exit
-from p2p_labeldp.network.leaving import says_learner_is_untold
-from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
+from p2p_labeldp.network.peer_causes import explain_outcome, objection_in, objection_parts
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.runtime.address import MERGEABLE, Address
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.runtime.sockets.tls import Tls
+from p2p_labeldp.user_io.objections import needed_options
 from p2p_labeldp.user_io.wording import rounded_up
 
 _SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
@@ -73,7 +73,7 @@ def leave(setup: PeerSetup, tls: Tls | None) -> bool:
         take_part([leaver], tell=heard.append, ended=lambda _: None, stopping=stopping, operator=None, tls=tls)
     if stopping.asked:
         raise KeyboardInterrupt
-    return not any(map(says_learner_is_untold, heard))
+    return not any(isinstance(event, events.Explained) and event.is_unannounced for event in heard)
 
 
 def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None) -> Exit:
@@ -126,10 +126,12 @@ class _Progress:
         self._terminal = terminal
         self._guarantee: events.Guaranteed | None = None
         self.objection = ""
+        self._needed: set[str] = set()
         self.explained: events.Explained | None = None
 
     def __call__(self, event: events.Event) -> None:
         self.objection = objection_in(event) or self.objection
+        self._needed |= needed_options(objection_parts(event))
         match event:
             case events.Joined():
                 self._terminal.say(f"Joined as {_short_id(event.peer)}. Keep this window open until the round is over.")
@@ -144,7 +146,7 @@ class _Progress:
         """Returns the reason. Only a fault is called one, because people would otherwise try again."""
         if ordinary := _ORDINARY_ENDINGS.get(ended.reason or ended.outcome):
             return ordinary
-        if ended.reason is events.Reason.POLICY and "--max-delta" in self.objection:  # the dialogue has no such option
+        if ended.reason is events.Reason.POLICY and "--max-delta" in self._needed:  # the dialogue has no such option
             return _TOO_FEW_FLIPS
         cause = quote(explain_outcome(ended, self.objection, self.explained), _CAUSE_COLUMNS)
         return f"Something went wrong. These details may quote the organiser: {cause}"

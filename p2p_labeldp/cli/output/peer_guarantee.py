@@ -9,6 +9,7 @@ from p2p_labeldp.events import Event, Guaranteed
 from p2p_labeldp.network.deployed_peers import epsilon_of
 from p2p_labeldp.results.epsilon_scale import delta_warning
 from p2p_labeldp.results.peer_guarantee import about_letters, of_event, proof_of_sum
+from p2p_labeldp.user_io.objections import Spelling, as_option
 from p2p_labeldp.user_io.wording import rounded_up
 
 
@@ -18,10 +19,14 @@ class Announcer:
     Args:
         say: Gets each line.
         forward: Gets every event, unless it is None.
+        spelling: How the owner sets a limit.
     """
 
-    def __init__(self, say: Callable[[str], None], forward: Callable[[Event], None] | None) -> None:
+    def __init__(
+        self, say: Callable[[str], None], forward: Callable[[Event], None] | None, *, spelling: Spelling = as_option
+    ) -> None:
         self._say = say
+        self._spelling = spelling
         self._forward = forward
         self._said: set[Guaranteed] = set()
 
@@ -40,11 +45,11 @@ class Announcer:
             self._announce(guarantee)
 
     def _announce(self, guarantee: Guaranteed) -> None:
-        for line in _lines(guarantee):
+        for line in _lines(guarantee, self._spelling):
             self._say(line)
 
 
-def _lines(guarantee: Guaranteed) -> Iterator[str]:
+def _lines(guarantee: Guaranteed, spelling: Spelling) -> Iterator[str]:
     protection = of_event(guarantee, epsilon_of(guarantee))
     size = guarantee.size
     colluders = guarantee.colluders
@@ -62,7 +67,7 @@ def _lines(guarantee: Guaranteed) -> Iterator[str]:
         yield proof_of_sum(colluders)
     yield protection.admission
     yield from about_letters(guarantee)
-    if warning := delta_warning(protection.delta, "--max-delta "):
+    if warning := delta_warning(protection.delta, spelling):
         yield f"warning: {warning}"
     if guarantee.releases > 1:
         yield (

@@ -19,7 +19,7 @@ from enum import Enum
 from pathlib import Path
 
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS, DataFile, ImageSet
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import UNUSABLE_PATH, ConfigurationError
 from p2p_labeldp.user_io import user_paths
 
 VARIABLE = "P2P_LABELDP_DATA"
@@ -73,7 +73,8 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> FoundFile:
     except EOFError, zlib.error:
         content = b""
     except OSError as exc:  # gzip also raises an OSError, without an errno, if the file is not gzipped
-        raise ConfigurationError(f"{str(path)!r} can't be read: {exc.strerror or exc}", field="data.name") from exc
+        problem = f"{str(path)!r} can't be read: {exc.strerror or exc}"
+        raise ConfigurationError(problem, field="data.name", code=UNUSABLE_PATH) from exc
     if len(content) < file.size:
         detail = f"{str(path)!r} is truncated: {len(content)} of {file.size} bytes can be read; fetch it again"
         return FoundFile(file=file, path=path, state=FileState.TRUNCATED, content=content, detail=detail)

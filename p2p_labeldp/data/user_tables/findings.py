@@ -53,6 +53,10 @@ class Finding:
         wordings: The words of ``text`` and ``saved`` for readers who have no options. They are filled in.
         can_be_kept: Whether the column is left out for its many values, and ``--keep`` may well give a better model.
         stops_release: Whether it is a question only before a private release. Otherwise it is shown as a note.
+        offers_keep: Whether the sentence offers to keep its column, or the columns of its ``answer``.
+        says_identifier: Whether the sentence says that the column identifies people, or may do so.
+        has_advice: Whether the sentence says how the table can be changed, so that its column is used.
+        why_left_out: For the kind ``left out``, the column and the reason, in the words for Python.
     """
 
     text: str
@@ -66,6 +70,10 @@ class Finding:
     wordings: Wordings = dataclasses.field(default_factory=dict, compare=False, repr=False)
     can_be_kept: bool = False
     stops_release: bool = False
+    offers_keep: bool = False
+    says_identifier: bool = False
+    has_advice: bool = False
+    why_left_out: str = ""
 
     def __post_init__(self) -> None:
         texts = {name: worded(getattr(self, name), self.wordings) for name in ("text", "saved")}
@@ -112,7 +120,7 @@ def worded_notes(notes: Iterable[str], findings: Iterable[Finding]) -> tuple[str
 
 def left_out_warnings(findings: Iterable[Finding]) -> list[str]:
     """Returns a warning for a Python caller, who sees no notes, if columns were left out without being asked for."""
-    notes = [for_python(one.wording).removeprefix("left out ") for one in findings if one.kind == "left out"]
+    notes = [one.why_left_out for one in findings if one.why_left_out]
     return [f"the model does not use {counted(len(notes), 'column')}: " + "; ".join(notes)] if notes else []
 
 
@@ -182,6 +190,12 @@ class ColumnSummary:
             return True
         few = self.minimum is not None and self.maximum is not None and self.maximum - self.minimum <= 2
         return self.kind == "number" and few and float(self.minimum or 0).is_integer()
+
+
+class ManyTextsSummary(ColumnSummary):
+    """The summary of a column that is left out because it has too many different texts."""
+
+    __slots__ = ()
 
 
 class UnsettledTable(ConfigurationError):

@@ -110,7 +110,8 @@ def examined(
     findings = [one for one in look.findings if one.open or one.kind not in _ABOUT_LABELS]
     if are_held_out and look.table is not None:
         findings += release_questions.of_sample(look.table.dangers, look.table.kept)
-    findings += [Finding(text=f"left out {name!r}: it numbers the rows", kind="left out") for name in numbering]
+    for reason in (f"{name!r}: it numbers the rows" for name in numbering):
+        findings.append(Finding(text=f"left out {reason}", kind="left out", why_left_out=reason))
     if look.table is None or look.table.reading is None:
         raise UnsettledTable(findings)
     columns = tuple(

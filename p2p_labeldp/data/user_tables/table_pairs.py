@@ -35,7 +35,7 @@ from p2p_labeldp.data.user_tables.printed_names import visible_form
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_reading import TableReading
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import UNUSABLE_PATH, ConfigurationError
 from p2p_labeldp.user_io import decoding
 from p2p_labeldp.user_io.remedies import Wording, joined
 
@@ -131,7 +131,7 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
 
 
 def _read_protected(path: str, options: Choices, *, label: str, words: divided_rows.Words) -> TableOfPair:
-    with named(name := f"the protected table {path!r}", path=path):
+    with named(name := f"the protected table {path!r}"):
         file = content(path, member=options.sheet)
         if file.kind == "text":
             with encodings.explained(options.encoding):
@@ -148,7 +148,7 @@ def _read_protected(path: str, options: Choices, *, label: str, words: divided_r
 def _read_public(path: str, options: Choices, *, label: str) -> TableOfPair:
     name = f"the public table {path!r}"
     options = replace(options, encoding=None)
-    with named(name, path=path, field=PUBLIC_TABLE), encodings.without_option(PUBLIC_TABLE):
+    with named(name, field=PUBLIC_TABLE), encodings.without_option(PUBLIC_TABLE):
         file = content(path, member=options.sheet)
         if file.kind == "text":
             options = _with_fitting_separator(decoding.marked_text_of(file.data), options, label)
@@ -184,14 +184,14 @@ def _each_with_its_sheet(
 
 
 @contextmanager
-def named(table: str, *, path: str | None = None, field: str = FIELD, remedy: str = "") -> Iterator[None]:
-    """Makes errors say which ``table`` they mean, unless they have its ``path``. Those of the file get ``field``."""
+def named(table: str, *, field: str = FIELD, remedy: str = "") -> Iterator[None]:
+    """Makes errors say which ``table`` they mean. Those of the file get ``field``."""
     try:
         yield
     except UnsettledTable as exc:
         raise UnsettledTable(replace(one, text=f"in {table}: " + one.wording) for one in exc.findings) from exc
     except ConfigurationError as exc:
-        where = "" if path is not None and repr(path) in exc.message else f"in {table}: "
+        where = "" if exc.code == UNUSABLE_PATH else f"in {table}: "
         key = field if exc.field == FIELD else exc.field
         raise ConfigurationError(where + exc.wording + remedy, field=key) from exc
 

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
-from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES, NONE_IS_COMMON
+from p2p_labeldp.data.user_tables.columns.category_columns import GROUP_THE_VALUES
 from p2p_labeldp.data.user_tables.columns.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.columns.decisions import MAX_MISSING
 from p2p_labeldp.data.user_tables.columns.missing_codes import MISSING_CODE
 from p2p_labeldp.data.user_tables.columns.number_formats import number
-from p2p_labeldp.data.user_tables.findings import AS_ASKED, ColumnSummary, Finding, quoted
+from p2p_labeldp.data.user_tables.findings import AS_ASKED, ColumnSummary, Finding, ManyTextsSummary, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.user_io.remedies import remedy
@@ -94,7 +94,7 @@ def can_be_codes(cells: Cells) -> bool:
 
 
 def _why_left_out(column: ColumnSummary) -> str:
-    advice = GROUP_THE_VALUES if NONE_IS_COMMON in column.why else ""
+    advice = GROUP_THE_VALUES if isinstance(column, ManyTextsSummary) else ""
     return f"the column is left out ({column.why}){advice}"
 
 

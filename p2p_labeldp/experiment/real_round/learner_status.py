@@ -100,6 +100,7 @@ class LearnerStatus:
         self._said_of_absence = False
         self._said_of_merging = False
         self._line = StatusLine()
+        self._said_phase = ""
         self._latest: RoundStatus | None = None
         self._host: Host | None = None
 
@@ -183,9 +184,10 @@ class LearnerStatus:
         """
         state = self._state
         is_news = state != self._line.said
-        is_urgent = phase == "join" or not self._line.said.startswith(phase)
+        is_urgent = phase == "join" or phase != self._said_phase
         if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at), urgent=is_urgent):
             return
+        self._said_phase = phase
         if self._members != self._said_members:
             self._said_members = self._members
             self._messages.say(

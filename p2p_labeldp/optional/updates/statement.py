@@ -243,7 +243,7 @@ def fault_of(directory: str | Path) -> str | None:
     try:
         checks = verify(directory).checks
     except ConfigurationError as exc:
-        return str(exc).removeprefix("DIR: ")
+        return exc.message if exc.field == "DIR" else str(exc)
     return next((f"{check.name}: {check.text}" for check in checks if check.status is CheckStatus.FAILED), None)
 
 

@@ -39,7 +39,6 @@ from p2p_labeldp.events import Ended, Event, Outcome, Reason
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.manifest import MAX_OPENED, OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
-from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import (
@@ -58,7 +57,8 @@ from p2p_labeldp.protocol.stored_events import (
 )
 from p2p_labeldp.randomness import Randomness
 from p2p_labeldp.runtime.address import has_port
-from p2p_labeldp.user_io.remedies import Wording, with_options
+from p2p_labeldp.user_io.objections import OwnerOption, Phrase, as_argument, needed_options, parts_of, spelt
+from p2p_labeldp.user_io.remedies import Wording
 from p2p_labeldp.user_io.wording import in_utc
 
 UNFINISHED_ROUND = "unfinished round"
@@ -208,21 +208,30 @@ def missing_label_error(label_id: str) -> ConfigurationError:
     )
 
 
+class OptionsConflict(ConfigurationError):
+    """The options of a peer do not fit its unfinished round. ``parts`` has the message, as an objection has."""
+
+    parts: tuple[Phrase, ...] = ()
+
+
 def conflict_error(about: str, *, field: str | None = None, names_leave: bool = False) -> ConfigurationError:
     """Returns the error for a peer whose options do not fit its unfinished round. ``about`` says what differs.
 
     With ``names_leave`` it names the option that leaves the round, which a peer of private updates does not have.
     """
-    to_leave = with_options(", and add {} to leave the round", "--leave") if names_leave else " or to leave the round"
-    options = "these options" if needed_limits.are_named_in(about) else "the options with which it joined"
-    problem = f"this peer's unfinished round does not fit its options: {about.removeprefix('policy: ')}"
-    return ConfigurationError(
-        Wording(problem, python=needed_limits.as_arguments(problem))
-        + f". The round is kept; start the peer with {options}, to continue"
-        + to_leave,
-        field=field,
-        code=UNFINISHED_ROUND if names_leave else "",
+    to_leave: list[Phrase] = [", and add ", OwnerOption("--leave")] if names_leave else [" or"]
+    options = "these options" if needed_options(parts_of(about)) else "the options with which it joined"
+    parts = (
+        "this peer's unfinished round does not fit its options: ",
+        *parts_of(about),
+        f". The round is kept; start the peer with {options}, to continue",
+        *to_leave,
+        " to leave the round",
     )
+    message = Wording(spelt(parts), python=spelt(parts, as_argument))
+    error = OptionsConflict(message, field=field, code=UNFINISHED_ROUND if names_leave else "")
+    error.parts = parts
+    return error
 
 
 def read(facts: Iterable[Event]) -> Past | None:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import DeadlineExceeded, PeerUnreachable, RemoteProtocolError, TransportError
 from p2p_labeldp.runtime import retries
-from p2p_labeldp.runtime.address import Address, format_address
+from p2p_labeldp.runtime.address import Address, format_place
 from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
@@ -201,4 +201,4 @@ class _Pause:
 
 
 def _timeout_error(to: Address) -> DeadlineExceeded:
-    return DeadlineExceeded(f"{format_address(to)} did not answer in time on the simulated network")
+    return DeadlineExceeded(f"{format_place(to.host, to.port)} did not answer in time on the simulated network")

@@ -21,6 +21,7 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message
 from p2p_labeldp.runtime.effects import Effect, Send
 from p2p_labeldp.runtime.virtual.network import VirtualParty
+from p2p_labeldp.user_io.objections import unfit
 from support.rounds.recorded_round import Kind
 from support.rounds.round_setup import REPORTED, Ending, SignedManifest, sign_manifest
 
@@ -165,7 +166,7 @@ class Scene:
         try:
             opened = manifests.open_manifest(reply.manifest, keys=setup.keys, learner=setup.learner.peer_id)
         except ProtocolError as exc:  # the process of a peer records the same events
-            self.network.events.append(events.Rejected(peer=ordinal, about=f"policy: manifest: {cause(exc)}"))
+            self.network.events.append(events.Rejected(peer=ordinal, about=unfit(f"manifest: {cause(exc)}")))
             self.network.events.append(events.Ended(peer=ordinal, outcome=Outcome.REFUSED, reason=Reason.POLICY))
             return
         machine = setup.peer(opened, fan_out=reply.fan_out)

@@ -14,13 +14,11 @@ from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES, c
 from p2p_labeldp.data.user_tables.columns.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import abbreviated, is_slip, merged, mistyped
-from p2p_labeldp.data.user_tables.findings import Finding, quoted
+from p2p_labeldp.data.user_tables.findings import Finding, ManyTextsSummary, quoted
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS, is_printed_vector
 from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import counted
 
-NONE_IS_COMMON = "different texts, of which none is in"
-"""Part of the reason for leaving out a column that the user has asked for."""
 GROUP_THE_VALUES = "; group its values, so that each has more rows"
 _MOST_SLIPS = 5  # rows of a text that can be a typing error
 _DAY = r"(0?[1-9]|[12]\d|3[01])"  # or a month; the version 1.10.0 has neither a year nor a day
@@ -74,16 +72,8 @@ def _many_categories(column: Column, counts: Counter[str], *, different: int, hi
     rows = len(column.cells)
     named = {text: count for text, count in counts.items() if text != "missing" or not column.missing}
     common = common_values(named, rows=rows, most=MAX_CATEGORIES - 1)
-    cause = "an identifier or free text" if 2 * different > rows - column.missing else "too many for categories"
-    why = why or f"{different} different texts, {cause}"
-    if not common and column.is_asked_for:
-        why = f"{different} {NONE_IS_COMMON} {fewest_rows(rows)} rows"
-        return column.left_out(why, hint=hint + (_other_use(counts) or GROUP_THE_VALUES))
-    if not common:
-        return column.left_out(why, hint=hint + _other_use(counts))
-    if not column.is_asked_for:
-        use = f"its {counted(len(common), 'most common value')}" if common[1:] else "its most common value"
-        return left_out_until_kept(column, why=why, use=use, hint=hint + _other_use(counts))
+    if not (common and column.is_asked_for):
+        return _left_out_for_its_texts(column, counts, len(common), different=different, hint=hint, why=why)
 
     categories = (*common, OTHER, "missing") if column.missing else (*common, OTHER)
     reading = ManyCategoryColumn(name=column.name, categories=categories, gaps=column.missing > 0)
@@ -96,6 +86,26 @@ def _many_categories(column: Column, counts: Counter[str], *, different: int, hi
     return Decision(summary=summary, reading=reading, features=features, findings=[column.note(text, kind="category")])
 
 
+def _left_out_for_its_texts(
+    column: Column, counts: Counter[str], common: int, *, different: int, hint: str, why: str
+) -> Decision:
+    """Leaves out a column with too many ``different`` texts, of which so many are ``common``."""
+    rows = len(column.cells)
+    advice = _other_use(counts)
+    cause = "an identifier or free text" if 2 * different > rows - column.missing else "too many for categories"
+    why = why or f"{different} different texts, {cause}"
+    if column.is_asked_for:
+        why = f"{different} different texts, of which none is in {fewest_rows(rows)} rows"
+        advice = advice or GROUP_THE_VALUES
+    if common:
+        use = f"its {counted(common, 'most common value')}" if common > 1 else "its most common value"
+        decision = left_out_until_kept(column, why=why, use=use, hint=hint + advice)
+    else:
+        decision = column.left_out(why, hint=hint + advice)
+    summary = ManyTextsSummary(name=column.name, kind="left out", missing=column.missing, why=why)
+    return Decision(summary=summary, findings=[replace(note, has_advice=bool(advice)) for note in decision.findings])
+
+
 def left_out_until_kept(column: Column, *, why: str, use: str, hint: str = "", may_suggest: bool = False) -> Decision:
     """Leaves a column out, with a note that ``--keep`` would ``use`` its common values.
 
@@ -104,7 +114,7 @@ def left_out_until_kept(column: Column, *, why: str, use: str, hint: str = "", m
     keep = ("--keep", column.name)
     option = Wording(quoted(keep), python="naming it in data.keep")
     hint = remedy("; " + option + f" publishes {use}") + hint
-    decision = column.left_out(why, *(keep if may_suggest else ()), hint=hint)
+    decision = column.left_out(why, *(keep if may_suggest else ()), hint=hint, offers_keep=True)
     decision.findings = [replace(note, can_be_kept=True) for note in decision.findings]
     return decision
 

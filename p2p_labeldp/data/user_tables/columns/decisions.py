@@ -2,7 +2,7 @@
 
 import zlib
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import compress
 
 import numpy as np
@@ -13,6 +13,7 @@ from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats, missing_texts
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.user_io.remedies import for_python
 from p2p_labeldp.user_io.wording import counted
 
 type Mask = npt.NDArray[np.bool_]
@@ -111,9 +112,16 @@ class Column:
         """Returns ``--read COLUMN:what`` for this column, quoted for a shell."""
         return quoted(self.read_as(what))
 
-    def left_out(self, why: str, *answer: str, hint: str = "") -> Decision:
-        """Returns the decision to leave this column out, with a note that gives the reason."""
-        note = self.note(f"left out {self.name!r}: {why}" + hint, *answer, kind="left out")
+    def left_out(
+        self, why: str, *answer: str, hint: str = "", offers_keep: bool = False, is_identifier: bool = False
+    ) -> Decision:
+        """Returns the decision to leave this column out, with a note that gives the reason.
+
+        ``offers_keep`` says that the ``hint`` names ``--keep``, and ``is_identifier`` that ``why`` calls it one.
+        """
+        reason = f"{self.name!r}: {why}" + hint
+        note = self.note("left out " + reason, *answer, kind="left out")
+        note = replace(note, why_left_out=for_python(reason), offers_keep=offers_keep, says_identifier=is_identifier)
         return Decision(summary=self.summary("left out", why=why), findings=[note])
 
     def summary(

@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables import kept_reading
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.columns import digit_lists, list_columns
-from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT, GROUP_THE_VALUES, category_column
+from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT, category_column
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.decimal_signs import decimal_signs
@@ -37,13 +37,13 @@ from p2p_labeldp.data.user_tables.findings import (
     AS_ASKED,
     ColumnSummary,
     Finding,
+    ManyTextsSummary,
     UnsettledTable,
     columns_to_keep,
     quoted,
     table_error,
 )
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
 from p2p_labeldp.user_io.remedies import Wording, joined, remedy
 
 _MOST_NAMED = 20  # columns that one question names
@@ -163,16 +163,16 @@ def _columns_of_resumed_round(rows: Rows, label: str, choices: Choices) -> dict[
 
 def _why_none_is_left(result: Features, rows: Rows, as_asked: set[str]) -> str:
     """Returns the end of the error for a table without features: which columns were left out and why, and advice."""
-    reasons = [note for note in rows.notes if note.startswith("left out ")]
+    reasons = [f"left out {name!r}: {why}" for name, why in rows.unreadable.items()]
     reasons += [finding.wording for finding in result.findings if finding.kind == "left out"]
     reasons += [f"left out {name!r}: as asked" for name in rows.names if name in as_asked]
     shown = reasons[:_MOST_REASONS]
     if len(reasons) > len(shown):
         shown.append(f"left out {len(reasons) - len(shown)} more")
     text = joined("", ("; " + reason for reason in shown))
-    if SPLIT_VECTORS in text or FREE_TEXT in text or GROUP_THE_VALUES in text or columns_to_keep(result.findings):
+    if rows.unreadable or any(one.has_advice for one in result.findings) or columns_to_keep(result.findings):
         return text
-    has_texts = any("different texts" in summary.why for summary in result.summaries)
+    has_texts = any(isinstance(summary, ManyTextsSummary) for summary in result.summaries)
     return text + (FREE_TEXT if has_texts else "; add a column whose values vary")
 
 
@@ -197,13 +197,13 @@ def _leave_out_hidden(column: Column) -> Decision:
     keep = ("--keep", column.name)
     leave_out = ("--leave-out", column.name)
     hint = remedy(f"; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public")
-    return column.left_out("it is hidden in the workbook", *leave_out, hint=hint)
+    return column.left_out("it is hidden in the workbook", *leave_out, hint=hint, offers_keep=True)
 
 
 def _leave_out_index(column: Column) -> Decision:
     keep = remedy(f" ({quoted(['--keep', column.name])} if not)")
     hint = ", which can show an earlier order of the rows and so their labels" + keep
-    return column.left_out("the index of a data frame", hint=hint)
+    return column.left_out("the index of a data frame", hint=hint, offers_keep=True)
 
 
 def _decide_by_content(column: Column, *, digits: CellMeaning | None) -> Decision:
@@ -233,7 +233,7 @@ def _mostly_empty_column(column: Column, *, digits: CellMeaning | None) -> Decis
         return boxes
     why = f"empty in {_percent_above_limit(column.missing / len(column.cells))} of the rows"
     if column.name in column.rows.stored_lists:  # a call that reads such a file need not answer a question about it
-        return column.left_out(why, hint=_keep_with_gaps(column.name))
+        return column.left_out(why, hint=_keep_with_gaps(column.name), offers_keep=True)
     question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
     return Decision(summary=column.summary("left out", why=why), findings=[question])
 
@@ -269,7 +269,8 @@ def _unless_personal(column: Column, decision: Decision) -> Decision:
         decision.findings += digit_lists.doubts_about_numbers(column)
     if _identifies_people(column, decision):
         keep = Wording(quoted(["--keep", column.name]), python="the type 'category' keeps it,")
-        return column.left_out("it identifies people", hint=remedy(" (" + keep + " if its values may be public)"))
+        hint = remedy(" (" + keep + " if its values may be public)")
+        return column.left_out("it identifies people", hint=hint, offers_keep=True, is_identifier=True)
     return decision
 
 
@@ -310,7 +311,14 @@ def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dic
     text += Wording(quoted(answer[: 2 * _MOST_NAMED]) + more, python=python)
     text += _keep_with_gaps("COLUMN" if names[1:] else names[0])
     first = findings.index(empty[0])
-    question = Finding(text=text, column=None if names[1:] else names[0], answer=answer, open=True, kind="mostly empty")
+    question = Finding(
+        text=text,
+        column=None if names[1:] else names[0],
+        answer=answer,
+        open=True,
+        kind="mostly empty",
+        offers_keep=True,
+    )
     return [*findings[:first], question, *(item for item in findings[first:] if item.kind != "mostly empty")]
 
 

@@ -79,7 +79,8 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Fo
     unit = min((form.unit for form in unusual.values() if form and form.unit), default="")
     if not column.keep and not unit and is_identifier(name, np.unique(distinct), rows=rows, has_label=column.has_label):
         keep = Wording(quoted(["--keep", name]), python="naming it in data.keep uses it,")
-        return column.left_out("an identifier", hint=remedy(" (" + keep + " if it is not one)"))
+        hint = remedy(" (" + keep + " if it is not one)")
+        return column.left_out("an identifier", hint=hint, offers_keep=True, is_identifier=True)
     if gaps:
         text = f"{name!r}: the median fills {counted(gaps, 'gap')}, and an extra feature marks such rows"
         notes.append(column.note(text, kind="gaps"))

@@ -53,7 +53,7 @@ def beside_offers(findings: Iterable[Finding], dangers: Iterable[Danger]) -> lis
     result = []
     for finding in findings:
         own = [danger for danger in of_offered if danger.columns[0] in offered_by(finding)]
-        if finding.kind == "left out" and not finding.can_be_kept and " identifie" in finding.text:  # it says so itself
+        if finding.says_identifier:
             own = [danger for danger in own if danger.reads_labels]
         is_suggested = finding.answer[:1] == ("--keep",)
         if any(not danger.reads_labels for danger in own):
@@ -75,7 +75,7 @@ def beside_offers(findings: Iterable[Finding], dangers: Iterable[Danger]) -> lis
 
 def offered_by(finding: Finding) -> tuple[str, ...]:
     """Returns the columns that a finding of the reader offers to keep."""
-    if "--keep" not in finding.text:
+    if not finding.offers_keep:
         return ()
     return finding.answer[1::2] if finding.column is None else (finding.column,)
 

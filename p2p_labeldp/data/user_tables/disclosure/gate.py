@@ -11,7 +11,7 @@ The result is a list of dangers, which does not depend on the user's answers. ``
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 from itertools import chain
 
@@ -24,6 +24,7 @@ from p2p_labeldp.data.user_tables.columns.missing_codes import FarCode
 from p2p_labeldp.data.user_tables.disclosure import copied_rows, person_codes, revealing_columns, singling_out
 from p2p_labeldp.data.user_tables.disclosure.public_column import Indices, PublicColumn, row_hashes
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import People
+from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.wording import counted
 
 _INDEX = "is the index of a data frame, which can show an earlier order of the rows and so their labels"
@@ -43,6 +44,7 @@ class DangerKind(Enum):
     """A column of a learner's table may be the label."""
 
 
+@fills_added_fields
 @dataclass(frozen=True, slots=True)
 class Danger:
     """One finding of the gate: its ``kind``, the ``columns`` that cause it, and a sentence without a remedy."""
@@ -55,6 +57,8 @@ class Danger:
     """Whether the columns would be published now, and not only if the user kept them."""
     is_feature: bool = False
     """Whether the code by which people repeat is itself published."""
+    uncounted: str = ""
+    """The sentence without the number of one person's rows, if it has that."""
 
     @property
     def reads_labels(self) -> bool:
@@ -135,7 +139,8 @@ def _repeats(publication: Publication, labels: Indices) -> tuple[list[Danger], P
         listed = " and ".join(map(repr, traits))
         evidence = f", with about the same {listed}, as for a person" if listed else ""
         text = f"{column.name!r} repeats, up to {most_rows} rows for one value{evidence}"
-        dangers.append(Danger(DangerKind.PEOPLE_REPEAT, (column.name,), text, is_feature=column in publication.columns))
+        danger = Danger(DangerKind.PEOPLE_REPEAT, (column.name,), text, is_feature=column in publication.columns)
+        dangers.append(replace(danger, uncounted=f"{column.name!r} repeats{evidence}"))
         people = people or People(np.unique(column.values, return_inverse=True, equal_nan=False)[1], column.name)
 
     readings: list[tuple[Callable[[], Iterable[Floats]], npt.NDArray[np.uint64]]] = [(values, hashes)]

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import copyreg
 import fnmatch
-import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -110,7 +109,7 @@ def of_sample(dangers: Iterable[Danger], kept: Collection[str]) -> list[Finding]
     These are about several rows of one person. They lose the number of the rows, which is larger in the whole table.
     """
     repeats = (
-        replace(one, text=re.sub(r", up to \d+ rows for one value", "", one.text), is_feature=False)
+        replace(one, text=one.uncounted or one.text, is_feature=False)
         for one in dangers
         if one.kind in (DangerKind.PEOPLE_REPEAT, DangerKind.COPIES)
     )

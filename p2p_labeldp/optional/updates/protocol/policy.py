@@ -4,8 +4,8 @@ from dataclasses import dataclass, replace
 
 from p2p_labeldp.optional.updates.protocol.manifest import OpenedFederation
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.update_ledger import UpdateLedger, check_limit
+from p2p_labeldp.user_io.objections import needed, unfit
 
 MOST_LOCAL_STEPS = 100
 """Largest ``local_steps`` that a deployed peer accepts. Each step adds to any difference in time between two rows."""
@@ -63,19 +63,19 @@ class UpdatePolicy:
         expected_admission = admission.describe_admission(self.enrolment_key)
         if manifest.study != is_local:
             kinds = {True: "a local run", False: "a deployment"}
-            return f"policy: the run is {kinds[manifest.study]}, this peer belongs to {kinds[is_local]}"
+            return unfit(f"the run is {kinds[manifest.study]}, this peer belongs to {kinds[is_local]}")
         if self.learner is not None and opened.learner != self.learner:
-            return f"policy: learner {opened.learner.hex()} instead of {self.learner.hex()}"
+            return unfit(f"learner {opened.learner.hex()} instead of {self.learner.hex()}")
         if self.classes is not None and manifest.classes != self.classes:
-            return "policy: the classes of the run differ from those of this peer"
+            return unfit("the classes of the run differ from those of this peer")
         if self.features is not None and len(manifest.shift) != self.features:
-            return f"policy: {len(manifest.shift)} features instead of {self.features}"
+            return unfit(f"{len(manifest.shift)} features instead of {self.features}")
         if objection := self._against_report(epsilon):
             return objection
         if manifest.enrolment_key != self.enrolment_key:
-            return f"policy: {admission.describe_admission(manifest.enrolment_key)} instead of {expected_admission}"
+            return unfit(f"{admission.describe_admission(manifest.enrolment_key)} instead of {expected_admission}")
         if not is_local and manifest.local_steps > MOST_LOCAL_STEPS:
-            return f"policy: {manifest.local_steps} local steps; at most {MOST_LOCAL_STEPS} are accepted"
+            return unfit(f"{manifest.local_steps} local steps; at most {MOST_LOCAL_STEPS} are accepted")
         return None
 
     def _against_report(self, epsilon: float) -> str | None:
@@ -85,4 +85,4 @@ class UpdatePolicy:
         if not needs:
             return None
         limit = f"{self.epsilon:g}" if "--max-epsilon" in needs else f"the limit of {self.budget:g} for all reports"
-        return f"policy: epsilon {epsilon:g} of a report above {limit}; {needed_limits.remedy(needs)}"
+        return unfit(f"epsilon {epsilon:g} of a report above {limit}", *needed(needs))

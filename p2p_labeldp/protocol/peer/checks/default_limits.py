@@ -19,9 +19,9 @@ from typing import Any
 
 from p2p_labeldp.defaults import MAX_DELTA, MAX_EPSILON, MAX_REPORT_EPSILON, MAX_TOTAL_EPSILON
 from p2p_labeldp.protocol.manifest import Manifest
-from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.limits import PeerLimits
 from p2p_labeldp.protocol.peer.checks.offers import OfferedRoster
+from p2p_labeldp.user_io.objections import needed, unfit
 
 
 def for_owner(given: PeerLimits, *, updates: bool = False) -> dict[str, Any]:
@@ -65,14 +65,15 @@ def against_manifest(defaulted: frozenset[str], manifest: Manifest) -> str | Non
     if "epsilon" in defaulted and manifest.target_epsilon is not None and manifest.target_epsilon > MAX_EPSILON:
         problems.append(f"epsilon {manifest.target_epsilon:.12g} above {MAX_EPSILON:g}")
         needs["--max-epsilon"] = manifest.target_epsilon
-    return f"policy: {', and '.join(problems)}; {needed_limits.remedy(needs)}" if needs else None
+    return unfit(", and ".join(problems), *needed(needs)) if needs else None
 
 
 def against_small_roster(roster: OfferedRoster) -> str | None:
     """Returns why a roster that has the default epsilon at its own delta lacks it at the default one, or None."""
     if roster.delta <= MAX_DELTA or roster.meets(MAX_EPSILON, colluders=0, delta=MAX_DELTA):
         return None
-    return (
-        f"policy: delta above {MAX_DELTA:g} at epsilon {MAX_EPSILON:g}, because the roster has too few flips for only"
-        f" {roster.size} members; {needed_limits.remedy({'--max-delta': roster.delta})}"
+    return unfit(
+        f"delta above {MAX_DELTA:g} at epsilon {MAX_EPSILON:g}, because the roster has too few flips for only"
+        f" {roster.size} members",
+        *needed({"--max-delta": roster.delta}),
     )

@@ -29,6 +29,7 @@ from p2p_labeldp.events import Flipped
 from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group, MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.stored_events import Summed
+from p2p_labeldp.user_io.objections import unfit
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -227,7 +228,8 @@ class Ledger:
         in_all = total(spent.epsilon, epsilon)
         if in_all <= self._budget:
             return None
-        return f"label budget: {label_id[:64]!r} would have epsilon {in_all:.6g} in all, above {self._budget:g}"
+        problem = f"label budget: {label_id[:64]!r} would have epsilon {in_all:.6g} in all, above {self._budget:g}"
+        return unfit(problem, topic="")
 
     def _label_space_objection(self, label_id: str, label_space: str) -> str | None:
         if all(release.label_space == label_space for release in self._releases.get(label_id, [])):

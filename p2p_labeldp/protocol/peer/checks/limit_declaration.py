@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.objections import OwnerOption, unfit
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.manifest import OpenedManifest
@@ -124,7 +125,7 @@ class LimitDeclaration:
         treatment = self.masked_sums if is_masked_sum else self.resampling
         if isinstance(treatment, RoundRefused) and self.is_set_in(own):
             kind = "a masked sum" if is_masked_sum else "resampling"
-            return f"policy: {self.option or self.name} is set, but it cannot be checked in {kind}"
+            return unfit(OwnerOption(self.option or self.name), f" is set, but it cannot be checked in {kind}")
         if isinstance(treatment, Checked) and treatment.manifest is not None:
             return treatment.manifest(own, opened)
         return None

@@ -21,7 +21,6 @@ from typing import TYPE_CHECKING, Any, get_type_hints
 
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE, LEAST_EXCHANGE_SECONDS, MAX_DELTA, MAX_EPSILON
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.limit_declaration import (
     Checked,
     CheckedElsewhere,
@@ -30,6 +29,7 @@ from p2p_labeldp.protocol.peer.checks.limit_declaration import (
     PassedOn,
     RoundRefused,
 )
+from p2p_labeldp.user_io.objections import OwnerOption, needed, unfit
 from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ def _allowed_mechanism(value: str) -> str | None:
 
 def _learner_of_manifest(own: PeerLimits, opened: OpenedManifest) -> str | None:
     if own.learner is not None and opened.learner != own.learner:
-        return f"policy: learner {opened.learner.hex()} instead of {own.learner.hex()}"
+        return unfit(f"learner {opened.learner.hex()} instead of {own.learner.hex()}")
     return None
 
 
@@ -87,15 +87,15 @@ def _classes_of_manifest(own: PeerLimits, opened: OpenedManifest) -> str | None:
     if ours is None or theirs == ours:
         return None
     if len(theirs) != len(ours):
-        return f"policy: a label space of {len(theirs)} classes instead of {len(ours)}"
+        return unfit(f"a label space of {len(theirs)} classes instead of {len(ours)}")
     index = next(i for i in range(len(ours)) if theirs[i] != ours[i])
-    return f"policy: class {index} is {theirs[index][:MAX_NAME]!r} instead of {ours[index][:MAX_NAME]!r}"
+    return unfit(f"class {index} is {theirs[index][:MAX_NAME]!r} instead of {ours[index][:MAX_NAME]!r}")
 
 
 def _minimum_size_of_manifest(own: PeerLimits, opened: OpenedManifest) -> str | None:
     """This is enough for a masked sum, because a peer refuses any group below the manifest's minimum."""
     if opened.manifest.minimum_size < own.minimum_size:
-        return f"policy: minimum size {opened.manifest.minimum_size} below {own.minimum_size}"
+        return unfit(f"minimum size {opened.manifest.minimum_size} below {own.minimum_size}")
     return None
 
 
@@ -104,14 +104,14 @@ def _enrolment_key_of_manifest(own: PeerLimits, opened: OpenedManifest) -> str |
 
     if opened.manifest.enrolment_key != own.enrolment_key:
         announced_admission = describe_admission(opened.manifest.enrolment_key)
-        return f"policy: {announced_admission} instead of {describe_admission(own.enrolment_key)}"
+        return unfit(f"{announced_admission} instead of {describe_admission(own.enrolment_key)}")
     return None
 
 
 def _mechanism_of_manifest(own: PeerLimits, opened: OpenedManifest) -> str | None:
     mechanism = "resampling" if opened.manifest.masking is None else "masked_counts"
     if own.mechanism not in (None, mechanism):
-        return f"policy: mechanism {mechanism} instead of {own.mechanism}"
+        return unfit(f"mechanism {mechanism} instead of {own.mechanism}")
     return None
 
 
@@ -121,7 +121,7 @@ def _exchange_seconds_of_manifest(own: PeerLimits, opened: OpenedManifest) -> st
     deadlines = opened.manifest.deadlines
     if not opened.manifest.is_local and exchange_is_shorter(deadlines, own.least_exchange_seconds):
         seconds = deadlines.exchange - deadlines.join
-        return f"policy: exchange.deadlines.exchange {seconds:g} s, below {own.least_exchange_seconds:g} s"
+        return unfit(f"exchange.deadlines.exchange {seconds:g} s, below {own.least_exchange_seconds:g} s")
     return None
 
 
@@ -130,14 +130,14 @@ def _exchange_seconds_of_manifest(own: PeerLimits, opened: OpenedManifest) -> st
 
 def _minimum_size_of_roster(own: PeerLimits, roster: OfferedRoster) -> str | None:
     if roster.size < own.minimum_size:
-        return f"policy: {roster.size} members, below {own.minimum_size}"
+        return unfit(f"{roster.size} members, below {own.minimum_size}")
     return None
 
 
 def _delta_of_roster(own: PeerLimits, roster: OfferedRoster) -> str | None:
     if own.delta is None or roster.delta <= own.delta:
         return None
-    problem = f"policy: delta {roster.delta:.6g} above {own.delta:g}, because the roster has only {roster.size} members"
+    problem = f"delta {roster.delta:.6g} above {own.delta:g}, because the roster has only {roster.size} members"
     return _with_remedy(problem, "--max-delta", roster.delta)
 
 
@@ -166,34 +166,32 @@ def _roster_above(
     if limit is None or local_epsilon <= limit:
         return None
     if roster.again:
-        problem = (
-            f"policy: {name} {local_epsilon:.6g} above {limit:g}, because the label was released in another roster"
-        )
+        problem = f"{name} {local_epsilon:.6g} above {limit:g}, because the label was released in another roster"
         return _with_remedy(problem, option, local_epsilon)
     if roster.adversary != "malicious" and not trust_learner:
         problem = (
-            f"policy: {name} {local_epsilon:.6g} above {limit:g}, because this roster has only its local epsilon"
+            f"{name} {local_epsilon:.6g} above {limit:g}, because this roster has only its local epsilon"
             " if the learner breaks the protocol"
         )
-        other_ways = "; or ask for exchange.adversary=malicious, or give --trust-learner"
-        return _with_remedy(problem, option, local_epsilon) + (other_ways if math.isfinite(local_epsilon) else "")
+        other_ways = "; or ask for exchange.adversary=malicious, or give ", OwnerOption("--trust-learner")
+        return unfit(problem, *needed({option: local_epsilon}), *(other_ways if math.isfinite(local_epsilon) else ()))
     if colluders >= roster.size:
-        problem = f"policy: {name} above {limit:g}, because the roster has only {roster.size} members"
+        problem = f"{name} above {limit:g}, because the roster has only {roster.size} members"
         return _with_remedy(problem, option, local_epsilon)
     if not roster.meets(limit, colluders=colluders):
-        problem = f"policy: {name} above {limit:g} at delta {roster.delta:.6g}"
+        problem = f"{name} above {limit:g} at delta {roster.delta:.6g}"
         return _with_remedy(problem, option, roster.least_limit(colluders=colluders))
     return None
 
 
 def _above(name: str, value: float, limit: float | None, option: str) -> str | None:
     if limit is not None and value > limit:
-        return _with_remedy(f"policy: {name} {value:.6g} above {limit:g}", option, value)
+        return _with_remedy(f"{name} {value:.6g} above {limit:g}", option, value)
     return None
 
 
 def _with_remedy(problem: str, option: str, least: float) -> str:
-    return f"{problem}; {needed_limits.remedy({option: least})}"
+    return unfit(problem, *needed({option: least}))
 
 
 # -- the checks of a masked sum ---------------------------------------------------------------------------------------

@@ -35,11 +35,12 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.peer.checks import default_limits, needed_limits
+from p2p_labeldp.protocol.peer.checks import default_limits
 from p2p_labeldp.protocol.peer.checks.limit_declaration import against_offer
 from p2p_labeldp.protocol.peer.checks.limits import PeerLimits, in_order
 from p2p_labeldp.protocol.peer.checks.offers import OfferedRoster, OfferedSum
 from p2p_labeldp.user_io.added_fields import fills_added_fields
+from p2p_labeldp.user_io.objections import needed, unfit
 
 
 @fills_added_fields
@@ -130,10 +131,8 @@ class Policy(PeerLimits):
         """Returns why the peer refuses a release that would bring its label's total to ``local_epsilon``, or None."""
         if self.local_epsilon is None or local_epsilon <= self.local_epsilon:
             return None
-        return (
-            f"policy: local epsilon {local_epsilon:.6g} for all releases of the label, above {self.local_epsilon:g};"
-            f" {needed_limits.remedy({'--max-local-epsilon': local_epsilon})}"
-        )
+        problem = f"local epsilon {local_epsilon:.6g} for all releases of the label, above {self.local_epsilon:g}"
+        return unfit(problem, *needed({"--max-local-epsilon": local_epsilon}))
 
     def against_sum(self, mechanism: MaskedCounts, group: Group) -> str | None:
         """Returns why the peer does not take part in a masked sum, or None if it does."""
@@ -149,9 +148,9 @@ def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, stud
     is_local = study
     if opened.manifest.is_local != is_local:
         kinds = {True: "local run", False: "deployment"}
-        return f"policy: the round is a {kinds[opened.manifest.is_local]}, but this peer joins only {kinds[is_local]}s"
+        return unfit(f"the round is a {kinds[opened.manifest.is_local]}, but this peer joins only {kinds[is_local]}s")
     if dimension != opened.clustering.dimension:
-        return f"policy: {opened.clustering.dimension} features instead of {dimension}"
+        return unfit(f"{opened.clustering.dimension} features instead of {dimension}")
     return None
 
 

@@ -20,6 +20,7 @@ from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger, Spent
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.context import PeerRoundContext
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.user_io.objections import unfit
 
 
 class Objection(NamedTuple):
@@ -74,7 +75,7 @@ class RosterCheck:
         except ClusterTooSmall as exc:
             return Objection(Reason.CLUSTER_TOO_SMALL, str(exc))
         except (PrivacyError, ConfigurationError) as exc:
-            return Objection(Reason.POLICY, f"policy: {exc}")
+            return Objection(Reason.POLICY, unfit(f"{exc}"))
         return self.check_limits(pending)
 
     def _check_guarantee(self, pending: OpenedRoster) -> None:

@@ -19,11 +19,11 @@ from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol import letters, roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
-from p2p_labeldp.protocol.peer.checks import needed_limits
 from p2p_labeldp.protocol.peer.checks.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.checks.limits import LABEL_BUDGET, LIMITS
 from p2p_labeldp.protocol.peer.checks.policy import Policy
 from p2p_labeldp.protocol.peer.checks.roster_check import Objection
+from p2p_labeldp.user_io.objections import needed, unfit
 from p2p_labeldp.user_io.wording import counted
 
 _OPTIONS = {limit.name: limit.option for limit in LIMITS}
@@ -69,7 +69,7 @@ def against_resampling(
     )
     if about is None:
         return None
-    return Objection(Reason.LABEL_SPENT, f"{about}; {needed_limits.remedy({LABEL_BUDGET.option: spent.epsilon})}")
+    return Objection(Reason.LABEL_SPENT, unfit(about, *needed({LABEL_BUDGET.option: spent.epsilon}), topic=""))
 
 
 def _largest_roster(*, has_relaying: bool, has_port: bool) -> int:
@@ -103,5 +103,5 @@ def objection_to(needs: list[NeededLimit], policy: Policy) -> Objection | None:
     problem = f"{first.what}{value} above {limits[first]:g}"
     if first.because:
         problem += f", because {first.because}"
-    remedy = needed_limits.remedy({_OPTIONS[need.limit]: need.least for need in unmet})
-    return Objection(Reason.POLICY, f"policy: {problem}; {remedy}")
+    remedy = needed({_OPTIONS[need.limit]: need.least for need in unmet})
+    return Objection(Reason.POLICY, unfit(problem, *remedy))

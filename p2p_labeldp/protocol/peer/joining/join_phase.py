@@ -26,6 +26,7 @@ from p2p_labeldp.protocol.stored_events import GatheredThese
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Try
+from p2p_labeldp.user_io.objections import unfit
 
 ROSTER_SHARE = 0.4  # first part of the exchange phase, over which the requests for rosters are spread
 
@@ -207,7 +208,7 @@ class JoinPhase:
             return
         manifest = self._context.opened.manifest
         if manifest.mail and now > manifest.last_roster_at:
-            about = f"policy: the round ends too soon for {VISITS} visits that are {manifest.mail} s apart"
+            about = unfit(f"the round ends too soon for {VISITS} visits that are {manifest.mail} s apart")
             self._peer.refuse(Reason.POLICY, about, now)
             return
         verdict = self._peer.roster_check.verdict(pending, known=self._known, must_list=self._must_list)

@@ -20,6 +20,7 @@ from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.round_parameters import MAX_JOIN_SECONDS
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.retries import WAIT_SECONDS, is_final
+from p2p_labeldp.user_io.objections import unfit
 
 ALARM = "joining by mail"
 
@@ -102,7 +103,7 @@ class JoiningByMail:
         elif reply == Refusal("too_late"):
             self._peer.end(Outcome.LATE, None, now)
         elif reply == Refusal("cluster_full"):
-            self._peer.refuse(Reason.POLICY, "policy: the cluster has no room for another member without a port", now)
+            self._peer.refuse(Reason.POLICY, unfit("the cluster has no room for another member without a port"), now)
         elif isinstance(reply, Refusal) and is_final(reply):
             self._peer.refuse(Reason.ROSTER_MISMATCH, f"roster: the learner refused this peer: {reply.reason!r}", now)
 
