@@ -126,7 +126,7 @@ class PeerProcessContext:
         except OtherNames as exc:
             if not given_row.row.is_numeric:
                 raise ConfigurationError(exc.message, field="features") from None
-            outcome, reason = self._refuse_round(setup, exc.message)  # a row of numbers is refused, not an error
+            outcome, reason = self._refuse_round(setup, unfit(exc.message))  # a row of numbers is no error
             return Ended(peer=setup.name, outcome=outcome, reason=reason)
         if features is None:
             return Ended(peer=setup.name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY)

@@ -304,9 +304,21 @@ def string_literals(node):
             yield from string_literals(child)
 
 
+def objections(tree, *, has_problems):
+    """Yields the parts of each text that ``unfit`` gets. A module that ``has_problems`` also passes these on to it."""
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Call) and ast.unparse(node.func) in ("unfit", "_with_remedy"):
+            if isinstance(node.args[0], ast.JoinedStr | ast.Constant):
+                yield [*next(string_literals(node.args[0])), *([None] if node.args[1:] else [])]
+        elif has_problems and isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "problem":
+            yield from string_literals(node.value)
+
+
 def refusal_patterns(module):
     """Yields a regular expression for each refusal message in a module's source."""
-    for parts in string_literals(ast.parse(inspect.getsource(module))):
+    tree = ast.parse(inspect.getsource(module))
+    of_policy = [["policy: ", *parts] for parts in objections(tree, has_problems=module in (policy, declared))]
+    for parts in (*string_literals(tree), *of_policy):
         start = parts[0] or ""
         if REFUSAL_START.match(start) and "\n" not in start:
             yield "".join(".*" if part is None else re.escape(part) for part in parts)

@@ -51,7 +51,7 @@ def test_an_objection_keeps_its_parts_in_a_copy_and_in_a_saved_event():
 
 
 def test_another_refusal_is_saved_as_before_and_is_no_objection():
-    line = b'{"fact":"Rejected","peer":1,"at":0.0,"about":"policy: said by a stranger","count":1}'
+    line = b'{"fact":"Rejected","about":"policy: said by a stranger","count":1,"peer":1,"at":0.0}'
     event = events.decode(line)
     assert (events.encode(event), objection_parts(event)) == (line, ())
 

@@ -87,7 +87,7 @@ def test_library_log_record_becomes_a_line_with_its_error(capsys):
 
 def test_a_command_wraps_the_warnings_of_its_loggers(monkeypatch, capsys):
     logger, before = logging.Logger("without a handler"), logging.lastResort
-    monkeypatch.setattr("p2p_labeldp.cli.app._application", lambda **_: lambda **_: logger.warning("word " * 30))
+    monkeypatch.setattr("p2p_labeldp.cli.app._invoke", lambda _: logger.warning("word " * 30))
     monkeypatch.setattr("sys.stderr.isatty", lambda: True)
     monkeypatch.setenv("COLUMNS", "80")
     assert main(["peer"]) == 0
