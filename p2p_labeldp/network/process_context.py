@@ -27,7 +27,7 @@ from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.runtime.sockets.tls import Tls
-from p2p_labeldp.user_io.objections import OwnerOption, Unfit, unfit
+from p2p_labeldp.user_io.objections import OwnerOption, ObjectionText, unfit
 
 _log = logging.getLogger(__name__)
 
@@ -100,7 +100,7 @@ class PeerProcessContext:
             about = unfit(f"manifest: {cause(exc)}")
         return self._refuse_round(setup, about)
 
-    def _refuse_round(self, setup: PeerSetup | PollingPeer, about: Unfit) -> Ending:
+    def _refuse_round(self, setup: PeerSetup | PollingPeer, about: ObjectionText) -> Ending:
         """Says why the peer refuses the round. Raises ``ConfigurationError`` instead if that would end one."""
         if isinstance(setup, PeerSetup) and setup.is_in_a_round:
             raise restart.conflict_error(about)

@@ -1,8 +1,9 @@
 """Why a round does not fit a peer, in parts that are worded last.
 
 The owner of a peer sets its limits with options of ``peer``, with arguments of ``take_part``, or with keys in the file
-of a shard. The check that refuses a round does not know which. So it returns an ``Unfit``, whose parts are plain words
-and ``OwnerOption``. They travel in the event ``Rejected``, and each route spells the options in its own way:
+of a shard. The check that refuses a round does not know which. So it returns an ``ObjectionText``, whose parts
+are plain words and ``OwnerOption``. They travel in the event ``Rejected``, and each route spells the options in its own
+way:
 
     >>> refusal = unfit("epsilon 3 above 2", *needed({"--max-epsilon": 3.0}))
     >>> print(refusal, spelt(refusal.parts, as_argument), sep="\\n")
@@ -34,23 +35,23 @@ type Phrase = str | OwnerOption
 type Spelling = Callable[[OwnerOption], str]
 
 
-class Unfit(str):
+class ObjectionText(str):
     """The text of an objection for a log, with its ``parts``. Any operation on it keeps only the text."""
 
     __slots__ = ("parts",)
     parts: tuple[Phrase, ...]
 
 
-def unfit(*parts: Phrase, topic: str = "policy: ") -> Unfit:
+def unfit(*parts: Phrase, topic: str = "policy: ") -> ObjectionText:
     """Returns an objection. Its ``topic`` begins the text for a log, but is not shown to the owner."""
-    text = Unfit(topic + spelt(parts))
+    text = ObjectionText(topic + spelt(parts))
     text.parts = parts
     return text
 
 
 def parts_of(text: str) -> tuple[Phrase, ...]:
     """Returns the parts of an objection. Any other text is a single part."""
-    return text.parts if isinstance(text, Unfit) else (text,)
+    return text.parts if isinstance(text, ObjectionText) else (text,)
 
 
 def needed(limits: Mapping[str, float | str]) -> list[Phrase]:

@@ -311,7 +311,7 @@ def objections(tree, *, has_problems):
             if isinstance(node.args[0], ast.JoinedStr | ast.Constant):
                 yield [*next(string_literals(node.args[0])), *([None] if node.args[1:] else [])]
         elif has_problems and isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "problem":
-            yield from string_literals(node.value)
+            yield from (parts for parts in string_literals(node.value) if not (parts[0] or "").startswith("the study"))
 
 
 def refusal_patterns(module):

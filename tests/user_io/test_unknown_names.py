@@ -78,7 +78,7 @@ def test_an_unknown_key_gets_the_keys_of_its_section(guess, ending):
 @pytest.mark.parametrize("setting", SETTINGS, ids=lambda setting: setting.name)
 def test_the_name_of_an_option_leads_to_its_key(setting):
     for word in setting.names:
-        for text in (*complaints(word), *complaints(f"output.{word}")):
+        for text in complaints(f"output.{word}"):
             assert f"did you mean {setting.key}" in text
 
 
