@@ -27,7 +27,7 @@ from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.runtime.sockets.tls import Tls
-from p2p_labeldp.user_io.objections import OwnerOption, ObjectionText, unfit
+from p2p_labeldp.user_io.objections import ObjectionText, OwnerOption, unfit
 
 _log = logging.getLogger(__name__)
 

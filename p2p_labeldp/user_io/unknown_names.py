@@ -22,7 +22,7 @@ SYNONYMS = {
     "loss packet_loss": "loss message_loss conditions.message_loss",
     "latency": "conditions.delay",
     "dataset": "data data.name",
-    "csv file path": "data csv data.csv",
+    "csv data file path": "data csv data.csv",
     "label labels target": "y label data.label",
     "drop_columns exclude": "leave_out data.leave_out",
     "test_size holdout": "test_size data.test_share",

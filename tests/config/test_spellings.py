@@ -49,7 +49,7 @@ def test_nested_settings_are_the_dotted_ones():
     ("settings", "message"),
     [
         ({"fan_out": 2}, r"^settings: 'fan_out' given; .* did you mean network\.fan_out\?"),
-        ({"data": 40}, r"^settings: 'data' given; .* the keys of \[data\] are name, csv"),
+        ({"data": 40}, r"^settings: 'data' given; .* did you mean data\.csv\? The keys of \[data\] are name, csv"),
         ({"epsilon": 2}, r"^settings: 'epsilon' given; .* did you mean mechanism\.target_epsilon\?"),
         ({"seed": 2}, "^settings: 'seed' given; .* a simulation has the argument seed"),
         ({1: 2}, "^settings: '1' given"),
