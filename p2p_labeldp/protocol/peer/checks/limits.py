@@ -29,7 +29,7 @@ from p2p_labeldp.protocol.peer.checks.limit_declaration import (
     PassedOn,
     RoundRefused,
 )
-from p2p_labeldp.user_io.objections import OwnerOption, needed, unfit
+from p2p_labeldp.user_io.objections import OwnerOption, needed, spelt, unfit
 from p2p_labeldp.user_io.wording import counted
 
 if TYPE_CHECKING:
@@ -234,7 +234,7 @@ def _colluder_epsilon_of_study(own: PeerLimits, study: OfferedStudy) -> str | No
 def _delta_of_study(own: PeerLimits, study: OfferedStudy) -> str | None:
     if own.delta is not None and study.delta > own.delta:
         problem = f"the study has delta {study.delta:.4g}, above --max-delta {own.delta:g}"
-        return _with_remedy(problem, "--max-delta", study.delta)
+        return spelt([problem, *needed({"--max-delta": study.delta})])
     return None
 
 
@@ -242,7 +242,7 @@ def _study_above(option: str, epsilon: float, limit: float | None) -> str | None
     if limit is not None and not limit >= 0:  # unlike a peer, a site accepts infinity for each limit
         raise ConfigurationError(f"{limit} given; 0 or more is needed", field=option)
     if limit is not None and epsilon > limit:
-        return _with_remedy(f"the study has epsilon {epsilon:.4g}, above {option} {limit:g}", option, epsilon)
+        return spelt([f"the study has epsilon {epsilon:.4g}, above {option} {limit:g}", *needed({option: epsilon})])
     return None
 
 
