@@ -12,6 +12,7 @@ It is not proved, but `benchmarks/combined_rounds.py` measures how often it hold
 
 import json
 import sys
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -104,12 +105,20 @@ def combined_shares(rounds: list[Round]) -> pd.DataFrame:
     return pd.DataFrame({"share": shares, "margin": margins}, index=counts.columns)
 
 
+def scores_of(one: Round, new_rows: pd.DataFrame) -> pd.DataFrame:
+    """Returns a model's scores, with sorted classes. One round can have the text "10", and another the number."""
+    model = load_model(one.folder)
+    scores = pd.DataFrame(model.predict_proba(new_rows), columns=model.classes_)
+    with suppress(ValueError):
+        scores.columns = pd.to_numeric(scores.columns)
+    return scores.sort_index(axis="columns", kind="stable")
+
+
 def mean_prediction(rounds: list[Round], new_rows: pd.DataFrame) -> pd.DataFrame:
     """Returns the score of each class for each new row. A model counts by the reports that it has learned from."""
-    models = [load_model(one.folder) for one in rounds]
+    scores = [scores_of(one, new_rows) for one in rounds]
     reports = [one.counts.to_numpy().sum() for one in rounds]
-    scores = np.average([model.predict_proba(new_rows) for model in models], axis=0, weights=reports)
-    return pd.DataFrame(scores, columns=models[0].classes_)  # every model sorts its classes
+    return pd.DataFrame(np.average(scores, axis=0, weights=reports), columns=scores[0].columns)
 
 
 def main(new_rows: str, *folders: str) -> None:

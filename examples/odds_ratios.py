@@ -51,16 +51,24 @@ def fit(features: np.ndarray, cases: np.ndarray, clusters: np.ndarray, flips: np
     return weights[1:] / spread, np.sqrt(variances[1:]) / spread
 
 
-def number_of(name: str, classes: list[str]) -> int:
-    """Returns the number that stands for a class in `noisy.csv`: the class if all are whole numbers, else its index."""
+def has_class(labels: pd.Series, name: str, classes: list[str]) -> pd.Series:
+    """Returns which labels of `noisy.csv` are this class. They are the classes if one is a number, else indices."""
     numbers = pd.to_numeric(pd.Series(classes, index=classes), errors="coerce")
-    return int(numbers[name]) if (numbers % 1 == 0).all() else classes.index(name)
+    is_number = np.isfinite(numbers)
+    if not is_number.any():
+        return labels == str(classes.index(name))
+    written = pd.to_numeric(labels, errors="coerce")
+    if not written[np.isfinite(written)].isin(numbers).all():
+        raise SystemExit("noisy.csv has labels that are none of the classes; repeat the run with this version.")
+    if numbers.nunique() == 1 and is_number.all():  # such as 1 and 01
+        return labels == name
+    return written == numbers[name] if is_number[name] else ~np.isfinite(written)
 
 
 def odds_ratios(folder: Path) -> pd.DataFrame:
     """Returns a row for each effect that the run states, with its odds ratio and the ends of its 95 % interval."""
     result = json.loads((folder / "result.json").read_text(encoding="utf-8"))
-    reports = pd.read_csv(folder / "noisy.csv")
+    reports = pd.read_csv(folder / "noisy.csv", converters={"label": str})
     if result.get("mechanism") not in ("resampling", "uniform_rr") or not result.get("effects", {}).get("features"):
         raise SystemExit(f"{folder} has no effects from flipped labels; give a run of resampling with two classes.")
     if sum(result["pools"]) > len(reports):
@@ -70,10 +78,10 @@ def odds_ratios(folder: Path) -> pd.DataFrame:
     effects = pd.DataFrame(result["effects"]["features"]).set_index("feature")
     if renamed := sorted(set(effects.index) - set(reports.columns[:-2])):
         raise SystemExit(f"noisy.csv has another name for {renamed[0]!r}; see the effects in result.json.")
-    case = number_of(result["effects"]["label"], [share["label"] for share in result["shares"]])
+    cases = has_class(reports["label"], result["effects"]["label"], [share["label"] for share in result["shares"]])
     flips = reports["cluster"].map({cluster["id"]: cluster["flip_probability"] for cluster in result["clusters"]})
     clusters = reports["cluster"] if result["mechanism"] == "resampling" else reports.index  # or a row alone
-    coefficients, errors = fit(*map(np.asarray, (reports[effects.index], reports["label"] == case, clusters, flips)))
+    coefficients, errors = fit(*map(np.asarray, (reports[effects.index], cases, clusters, flips)))
 
     units = effects["unit"].astype(float).fillna(1)
     table = pd.DataFrame({"unit": units})

@@ -78,6 +78,16 @@ def test_classes_that_are_numbers_keep_their_shares(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_class_is_one_column_whether_a_round_has_it_as_a_text_or_a_number(tmp_path):
+    numbers = save_run(tmp_path / "numbers", [2] * 50 + [10] * 10, classes="2,10")
+    texts = shutil.copytree(numbers, tmp_path / "texts")
+    columns = json.loads((texts / "columns.json").read_bytes())
+    (texts / "columns.json").write_text(json.dumps(columns | {"class_values": ["2", "10"]}))
+    scores = example.mean_prediction(example.read_rounds([texts, numbers]), NEW_ROWS)
+    assert scores[[2, 10]].to_numpy() == pytest.approx(load_model(numbers).predict_proba(NEW_ROWS))
+
+
+@pytest.mark.slow
 def test_models_count_by_their_reports(saved):
     small, large = (load_model(folder).predict_proba(NEW_ROWS)[:, 1] for folder in (saved.small, saved.large))
     reports = result_of(saved.large)["outcomes"]["reported"]

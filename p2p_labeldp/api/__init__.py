@@ -12,8 +12,7 @@
   mistakes in the user's classifier before a label is released, and ``subclass_attributes`` those in a subclass
 - ``classifier_input``: checks the rows of that classifier; ``inner_scores`` reads the scores of the user's classifier,
   and ``true_probabilities`` calibrates them, also for the ``memorised_rows`` of its training
-- ``outer_models``: refuses a model around that classifier which would learn from true labels; ``folds``: its fits in
-  a cross-validation or a search
+- ``outer_models``: refuses a model around that classifier which would learn from true labels
 - ``row_clusters``: the clusters that ``release_labels`` forms, which are those of a run
 - ``group_sizes``: what ``release_labels`` says about small groups, and groups that no real round accepts
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools

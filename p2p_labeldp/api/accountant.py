@@ -389,7 +389,7 @@ class Accountant:
         text += conditions_of_rounds(self.parts)
         text += "".join(f"\nEpsilon is {claim}." for claim in _claims(self.parts))
         text += about_known_seed(self)
-        if self._process != os.getpid():
+        if is_of_other_process(self):
             text += "\nThis copy from another process records nothing."
         return text
 
@@ -413,7 +413,7 @@ class Accountant:
 
     def _change(self, changed: Callable[[History], History], *, seeded: bool = False) -> None:
         """Applies ``changed`` to the history of releases. Raises instead if the result would exceed the budget."""
-        if self._process != os.getpid():
+        if is_of_other_process(self):
             raise PrivacyError(
                 "this accountant is a copy in another process, and the original would miss its releases; use n_jobs=1,"
                 " joblib.parallel_config('threading'), or a new Accountant()"
@@ -440,6 +440,11 @@ def unrequested_accountant() -> Accountant:
     accountant = Accountant()
     accountant._is_total_wanted = False
     return accountant
+
+
+def is_of_other_process(accountant: Accountant) -> bool:
+    """Returns whether it is a copy of another process's account, and so records nothing."""
+    return accountant._process != os.getpid()
 
 
 def about_known_seed(accountant: Accountant) -> str:

@@ -1,6 +1,5 @@
 """Relates the names of classes, which are strings, to the values that a program uses for them, such as 1 or True."""
 
-import re
 import reprlib
 from collections import Counter
 from collections.abc import Sequence
@@ -9,6 +8,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.class_types import INTEGER
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_FOR_PANDAS
 from p2p_labeldp.data.user_tables.columns.label_column import UNLABELLED
@@ -19,21 +19,6 @@ from p2p_labeldp.user_io.wording import counted
 _NO_LABEL = -1
 _NO_CLASS = -2
 _EQUAL_VALUES = {"0": "false", "1": "true", "false": "0", "true": "1"}
-_INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
-_NUMBER = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
-
-
-def as_pandas_reads(names: Sequence[str]) -> npt.NDArray[Any]:
-    """Returns the values that pandas gives a column of these strings: booleans, integers, floats or strings."""
-    values: Sequence[Any] = names
-    if all(name.lower() in ("true", "false") for name in names):
-        values = [name.lower() == "true" for name in names]
-    elif all(map(_INTEGER.fullmatch, names)):
-        values = [int(name) for name in names]
-    elif all(map(_NUMBER.fullmatch, names)):
-        values = [float(name) for name in names]
-    stay_distinct = len(set(values)) == len(names)  # a real round can have both "1" and "01"
-    return np.array(values if stay_distinct else names)
 
 
 def as_given(names: Sequence[str], y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
@@ -134,7 +119,7 @@ def _check_labels(labels: Cells, true: npt.NDArray[np.int64], names: Sequence[st
 def _normalised(value: object) -> str:
     """Normalises a label for comparison, so that 1 equals 1.0 and Yes equals yes."""
     text = folded(str(value))
-    if _INTEGER.fullmatch(text):  # a float would take two long codes for one
+    if INTEGER.fullmatch(text):  # a float would take two long codes for one
         return str(int(text))
     try:
         number = float(text)

@@ -61,7 +61,11 @@ class ResultWithModel(FittedClassifier):
     def _refuse_unsorted_scores(self, classes: npt.NDArray[Any]) -> None:
         """Refuses columns that a library would misread. Some libraries, such as MAPIE, never ask for the tags."""
         if not self._has_sorted_classes():
-            raise ConfigurationError(about_unsorted(classes), field="classes")
+            raise ConfigurationError(
+                f"{reprlib.repr(classes.tolist())} are not sorted as libraries assume; call"
+                " result.as_classifier().predict_proba, whose columns follow its sorted classes_",
+                field="classes",
+            )
 
     def __sklearn_tags__(self) -> Any:
         """Refuses a tool that would misread the classes. Tools ask for the tags to learn that they have a classifier.
@@ -79,14 +83,6 @@ class ResultWithModel(FittedClassifier):
     def __sklearn_clone__(self) -> Self:
         """Returns the result itself, because it cannot change. If a tool then calls ``fit``, it gets the remedy."""
         return self
-
-
-def about_unsorted(classes: npt.NDArray[Any]) -> str:
-    """Says why the scores of these classes mislead, and how to get others."""
-    return (
-        f"{reprlib.repr(classes.tolist())} are not sorted as libraries assume; call"
-        " result.as_classifier().predict_proba, whose columns follow its sorted classes_"
-    )
 
 
 def is_sorted(classes: npt.NDArray[Any]) -> bool:

@@ -11,7 +11,6 @@ from typing import Any
 import joblib
 import numpy as np
 import numpy.typing as npt
-from sklearn.base import clone
 from sklearn.pipeline import Pipeline
 
 from p2p_labeldp.errors import ConfigurationError
@@ -23,7 +22,7 @@ _PREDICTIONS = ("predict", "predict_proba", "decision_function")
 
 
 def check(estimator: Any) -> None:
-    """Refuses anything but a classifier. An invalid parameter raises the same error as scikit-learn's ``fit``."""
+    """Refuses anything but a classifier. Its invalid parameters are found by ``rehearse``."""
     if isinstance(estimator, type):
         problem = f"the class {estimator.__name__} given; an object is needed, so write {estimator.__name__}()"
         raise ConfigurationError(problem, field="estimator")
@@ -39,24 +38,6 @@ def check(estimator: Any) -> None:
             f" LogisticRegression(){hint}",
             field="estimator",
         )
-    _check_parameters(clone(estimator))
-
-
-def _is_search(estimator: Any) -> bool:
-    return hasattr(estimator, "param_grid") or hasattr(estimator, "param_distributions")
-
-
-def _check_parameters(value: Any) -> None:
-    """Checks a classifier of scikit-learn and its parts, such as the steps of a pipeline."""
-    if isinstance(value, list | tuple):
-        for part in value:
-            _check_parameters(part)
-    elif type(value).__module__.startswith("sklearn.") and hasattr(value, "_parameter_constraints"):
-        # scikit-learn has no public way to do this without a fit. If it drops these names, only the fit checks.
-        if hasattr(value, "_validate_params"):
-            value._validate_params()
-        if not _is_search(value):  # a search replaces parameters of its estimator, so they can be placeholders
-            _check_parameters(list(value.get_params(deep=False).values()))
 
 
 @plain_arguments
@@ -81,7 +62,7 @@ def rows_of(X: Any, positions: npt.NDArray[np.intp]) -> Any:
 def rehearse(
     fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, classes: npt.NDArray[Any], rows: int
 ) -> None:
-    """Trains on made-up labels, and raises the error of that training. This finds faults that the features cause.
+    """Trains on made-up labels, and raises the error of that training. This finds wrong parameters and features.
 
     ``fit`` takes the features as an array of numbers and as they were given, one of which can be None, and the labels.
     Of an array, a few rows are tried first, among them those with each column's extremes. Only if they fail, which can

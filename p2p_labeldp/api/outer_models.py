@@ -1,130 +1,167 @@
-"""Refuses a model of scikit-learn that would learn from the true labels which it passes to ``LabelDPClassifier``.
+"""Refuses a model that would learn from the true labels which it passes to a private ``LabelDPClassifier``.
 
 A stack, for example, fits its members and then trains a last model on the same ``y``. That model can give every label
-away, while the account of the private member shows a small epsilon. scikit-learn does not tell a member what contains
-it, so ``callers`` reads the call stack. The classifier does that when it is fitted, when it is cloned, and when it is
-asked for its tags. The last two happen before an outer model starts its workers, whose stacks do not show it, and the
-tags are asked for even if the classifier is frozen or fitted already. It also does that before it takes new parameters,
-because bagging gives its members a seed, and a classifier with a seed refuses nothing.
+away, while the account of the private member shows a small epsilon. Searches, folds and ensembles clone their member,
+so the classifier stops them by refusing to be cloned.
 
-Only the models in ``_PASSING`` may contain the classifier, so one that scikit-learn adds later is refused.
+But a pipeline does not clone its last step, and nobody clones a frozen classifier. scikit-learn does not tell a member
+what contains it, so ``running_fits`` reads that from the call stack. The rule does not depend on who wrote a model:
+only a pipeline may hold the classifier while it is fitted, and none of its earlier steps may require ``y``.
 """
 
 import inspect
-import sys
 import traceback
-from collections.abc import Iterator, Sequence
-from types import FrameType
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from sklearn.base import BaseEstimator, ClassifierMixin
-from sklearn.compose import ColumnTransformer
-from sklearn.feature_selection import SelectorMixin
+from sklearn.feature_selection import SelectFromModel, SelectorMixin
 from sklearn.frozen import FrozenEstimator
 from sklearn.impute import IterativeImputer
-from sklearn.model_selection import FixedThresholdClassifier, GridSearchCV
+from sklearn.model_selection import FixedThresholdClassifier
 from sklearn.multioutput import ClassifierChain, MultiOutputClassifier
-from sklearn.pipeline import FeatureUnion, Pipeline
+from sklearn.pipeline import Pipeline
 from sklearn.semi_supervised import SelfTrainingClassifier
 from sklearn.utils import get_tags
 
 from p2p_labeldp.errors import PrivacyError
 
-SEARCH: Any = GridSearchCV.__base__
-"""The class of all searches, which has no public name."""
-
-_PASSING = (
-    *(Pipeline, ColumnTransformer, FeatureUnion),  # `refuse_steps` looks at their other steps
-    *(FixedThresholdClassifier, FrozenEstimator, MultiOutputClassifier),  # they learn nothing themselves
-    SEARCH,  # it reads true labels for its scores, as its user has asked
-)
-_FITS = ("fit", "_fit", "fit_transform", "fit_predict", "partial_fit")
-_WORKERS = {
-    "_fit_single_estimator": "StackingClassifier",
-    "_fit_binary": "OneVsRestClassifier",
-    "_set_random_states": "BaggingClassifier",
-}
-"""The functions of ensembles that can be the first to touch a member, in a worker, and a model that uses each."""
-_ON_RELEASED = "train it on the labels of release_labels"
+_FITS = ("fit", "fit_transform", "fit_predict", "partial_fit")
+_UNPROTECTED = "would use the true labels, which epsilon then does not protect"
+_TRIAL = "for a trial that is not private, give random_state"
 
 
-def callers(model: object) -> list[FrameType]:
-    """Returns the running functions of scikit-learn that have led to a method of ``model``, from the inside out.
+def running_fits(classifier: object, kind: type) -> list[Any]:
+    """Returns the other estimators whose fit has led to a method of ``classifier``, from the outside in.
 
-    There are none if another private classifier contains the model, because all within it see only released labels.
+    There are none if one is a private classifier too, which has the class ``kind``. All within that one see only
+    released labels.
     """
-    frames = []
-    for frame, _ in traceback.walk_stack(sys._getframe()):
-        module = frame.f_globals.get("__name__", "")
-        if module == "p2p_labeldp.api.estimator" and frame.f_locals.get("self", model) is not model:
-            if frame.f_code.co_name == "fit":
-                return []
-        elif module.startswith("sklearn.") and module != "sklearn.base":
-            frames.append(frame)
-    return frames
+    frames = (frame for frame, _ in traceback.walk_stack(inspect.currentframe()) if frame.f_code.co_name in _FITS)
+    owners = {id(owner): owner for frame in frames if isinstance(owner := frame.f_locals.get("self"), BaseEstimator)}
+    others = [owner for owner in reversed(owners.values()) if owner is not classifier]
+    return [] if any(isinstance(other, kind) for other in others) else others
 
 
-def model_in(frame: FrameType) -> Any:
-    """Returns the model that a function of scikit-learn is fitting, or None."""
-    model = frame.f_locals.get("self") if frame.f_code.co_name in _FITS else None
-    return model if isinstance(model, BaseEstimator) else None
+def clone_error(fits: Sequence[Any]) -> PrivacyError:
+    """Returns the refusal of a clone, with the way out that suits the outermost model among the running ``fits``."""
+    if models := _without_pipelines(fits):
+        way_out = _way_out(models[0])
+    else:
+        way_out = f"{_put_inside('GridSearchCV(...)', what='a search')}, or cross-validate on release_labels"
+    return PrivacyError(
+        "a LabelDPClassifier without a seed cannot be cloned, because each copy would release the labels again;"
+        f" {way_out}; {_TRIAL}"
+    )
 
 
-def refuse(frames: Sequence[FrameType]) -> None:
-    """Raises ``PrivacyError`` if the callers are fitting a model that learns from the labels itself."""
-    for frame in reversed(frames):  # the outermost is the one that its user wrote
-        model = model_in(frame)
-        if model is not None and not isinstance(model, _PASSING):
-            raise _refusal(f"{type(model).__name__} around LabelDPClassifier", _way_out(model))
-        if example := _WORKERS.get(frame.f_code.co_name):
-            raise _refusal("an ensemble around LabelDPClassifier", _put_inside(f"{example}(...)"))
+def refuse_holders(fits: Sequence[Any], kind: type) -> None:
+    """Raises ``PrivacyError`` if one of the running ``fits`` is no pipeline, and holds a classifier of this class."""
+    for model in _without_pipelines(fits):
+        if any(isinstance(part, kind) for part in _parts(model)):
+            raise _around(model)
 
 
-def refuse_steps(frames: Sequence[FrameType]) -> None:
-    """Raises ``PrivacyError`` if the callers are fitting a pipeline in which an earlier step reads the labels."""
-    for model in map(model_in, frames):
-        if isinstance(model, Pipeline) and (step := next(label_readers(model.steps[:-1]), None)) is not None:
-            name = type(step).__name__
-            raise _refusal(f"{name} before LabelDPClassifier", _put_inside(f"make_pipeline({name}(...), model)"))
+def refuse_release(fits: Sequence[Any], kind: type) -> None:
+    """Raises ``PrivacyError`` unless a classifier of this class may release labels within the running ``fits``.
+
+    An estimator that creates the classifier in its own ``fit`` is a program like any other, and is not checked. But no
+    further model may be fitted around that one.
+    """
+    refuse_holders(fits, kind)
+    if len(models := _without_pipelines(fits)) > 1:
+        raise _around(models[0])
+    earlier_steps = [model.steps[:-1] for model in fits if isinstance(model, Pipeline)]
+    for step in label_readers(earlier_steps):
+        name = type(step).__name__
+        way_out = _put_inside(f"make_pipeline({name}(...), model)")
+        raise PrivacyError(
+            f"{name} before LabelDPClassifier {_UNPROTECTED}; {way_out}; a step of your own that ignores y needs y=None"
+        )
 
 
-def label_readers(part: Any) -> Iterator[Any]:
-    """Yields the estimators that read ``y`` when ``part`` is fitted, which is an estimator or any parameter of one."""
-    if isinstance(part, list | tuple):
-        for inner in part:
+def label_readers(value: Any) -> Iterator[Any]:
+    """Yields the estimators that read ``y`` when ``value`` is fitted, which is an estimator or any parameter of one."""
+    if isinstance(value, type | FrozenEstimator | IterativeImputer):  # the imputer's estimator predicts features
+        return
+    if isinstance(value, SelectFromModel) and value.prefit:
+        return
+    if _reads_labels(value):
+        yield value
+    else:
+        for inner in _contents(value):
             yield from label_readers(inner)
-    elif isinstance(part, type | FrozenEstimator | IterativeImputer) or getattr(part, "prefit", False) is True:
-        return  # the imputer's estimator predicts features
-    elif hasattr(part, "fit") and _reads_labels(part):
-        yield part
-    elif hasattr(part, "get_params"):
-        yield from label_readers(list(part.get_params(deep=False).values()))
 
 
 def _reads_labels(step: Any) -> bool:
-    """The tag for that is false in some steps of scikit-learn, which can do without ``y`` or call it a second view."""
+    """The tag for that is false in many steps, which never set it, can do without ``y`` or call it a second view."""
     if hasattr(step, "fit_resample") or hasattr(step, "score_func"):  # a sampler, or a selector such as SelectKBest
         return True
     if isinstance(step, SelectorMixin) and hasattr(step, "estimator"):
         return not isinstance(step.estimator, FrozenEstimator)
-    if getattr(step.fit, "__module__", "").startswith("sklearn."):  # others often require a `y` that they ignore
-        y = inspect.signature(step.fit).parameters.get("y")
-        if y is not None and y.default is y.empty:
-            return True
+    if any(_needs_more_than_features(getattr(step, name, None)) for name in ("fit", "fit_transform")):
+        return True
     return isinstance(step, BaseEstimator) and bool(get_tags(step).target_tags.required)
+
+
+def _needs_more_than_features(method: Any) -> bool:
+    """Returns whether a method cannot be called with ``X`` alone, whatever it calls its labels."""
+    try:
+        signature = inspect.signature(method)
+    except TypeError, ValueError:  # there is no such method, or it is compiled and does not tell
+        return False
+    try:
+        signature.bind("X")
+    except TypeError:
+        return True
+    return False
+
+
+def _contents(value: Any) -> list[Any]:
+    """Returns the parameters of an estimator, or the items of a collection."""
+    if isinstance(value, list | tuple):
+        return list(value)
+    if isinstance(value, Mapping):
+        return list(value.values())
+    return list(value.get_params(deep=False).values()) if hasattr(type(value), "get_params") else []
+
+
+def _parts(value: Any) -> Iterator[Any]:
+    """Yields the contents at every depth. ``get_params`` would not look into a frozen estimator, or into a list."""
+    for inner in _contents(value):
+        yield inner
+        yield from _parts(inner)
+
+
+def _without_pipelines(fits: Sequence[Any]) -> list[Any]:
+    return [model for model in fits if not isinstance(model, Pipeline)]
+
+
+def _around(model: Any) -> PrivacyError:
+    name = type(model).__name__
+    if isinstance(model, FrozenEstimator):  # in a worker, it is all that the stack shows of an ensemble
+        name = "a model that fits a FrozenEstimator"
+    return PrivacyError(
+        f"{name} around LabelDPClassifier {_UNPROTECTED}, and each copy that it fits would release the labels again;"
+        f" {_way_out(model)}; {_TRIAL}"
+    )
 
 
 def _way_out(model: Any) -> str:
     name = type(model).__name__
+    if isinstance(model, FrozenEstimator):
+        return "call predict or score of the classifier itself, and put any model that learns inside it"
+    if isinstance(model, FixedThresholdClassifier):
+        return f"fit the classifier first, and then only predict with {name}(classifier)"
+    if isinstance(model, MultiOutputClassifier | ClassifierChain):
+        return "fit one classifier for each column of labels, and give them one accountant"
     if isinstance(model, SelectorMixin):
         return _put_inside(f"make_pipeline({name}(...), model)")
-    takes_one_label_a_row = not isinstance(model, ClassifierChain | SelfTrainingClassifier)
-    return _put_inside(f"{name}(...)") if isinstance(model, ClassifierMixin) and takes_one_label_a_row else _ON_RELEASED
+    is_classifier = isinstance(model, ClassifierMixin) or hasattr(type(model), "predict_proba")  # as a search has
+    if is_classifier and not isinstance(model, SelfTrainingClassifier):  # which needs rows without a label
+        return _put_inside(f"{name}(...)")
+    return "train it on the labels of release_labels"
 
 
-def _put_inside(model: str) -> str:
-    return f"put it inside, as in LabelDPClassifier({model})"
-
-
-def _refusal(subject: str, way_out: str) -> PrivacyError:
-    return PrivacyError(f"{subject} would use the true labels, which epsilon then does not protect; {way_out}")
+def _put_inside(model: str, *, what: str = "it") -> str:
+    return f"put {what} inside, as in LabelDPClassifier({model})"

@@ -51,7 +51,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
 
     @property
     def classes_(self) -> npt.NDArray[Any]:
-        """The classes, sorted. They have the type of ``y``, or the type that pandas gives the file's label column."""
+        """The classes, sorted. They have the type of ``y`` or ``classes``, or that which pandas reads from the file."""
         return np.sort(self._label_values())
 
     @cached_property
@@ -101,10 +101,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
         return class_values.accuracy(self.saved.reading.classes, predicted, y, sample_weight)
 
     def _label_values(self) -> npt.NDArray[Any]:
-        if self.values is not None:
-            return self.values
-        names = self.saved.reading.classes
-        return np.array(names) if self.saved.has_text_classes else class_values.as_pandas_reads(names)
+        return np.array(self.saved.class_values) if self.values is None else self.values
 
     @own_errors
     def _scores(self, X: Any) -> Floats:

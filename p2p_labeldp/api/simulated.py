@@ -11,13 +11,13 @@ import numpy.typing as npt
 
 from p2p_labeldp.api import class_values
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.fitted_classifier import ResultWithModel, about_unsorted, is_sorted
+from p2p_labeldp.api.fitted_classifier import ResultWithModel, is_sorted
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.data import column_roles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
-from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports import shares
 from p2p_labeldp.reports.html.text_sections import html_of
 from p2p_labeldp.reports.terminal import layout, result_table
@@ -136,10 +136,7 @@ class Simulated(Tabular, ResultWithModel):
             ConfigurationError: As for ``predict``, or the chosen model gives no probabilities. It is also raised if the
                 classes are not sorted; use ``as_classifier()`` then.
         """
-        if self._keeps_unsorted_scores():  # migration: an earlier version has pickled it, and gave these columns
-            warn_caller([f"classes: {about_unsorted(self.classes_)}"], UserWarning)
-        else:
-            self._refuse_unsorted_scores(self.classes_)
+        self._refuse_unsorted_scores(self.classes_)
         model = self._require_model()
         if not hasattr(model, "predict_proba"):
             raise ConfigurationError(
@@ -187,13 +184,6 @@ class Simulated(Tabular, ResultWithModel):
         if self._values_of_y is None:
             return is_sorted(self.classes_)
         return is_sorted(self._values_of_y) and (not self._asks_for_texts or is_sorted(self.classes_))
-
-    def _keeps_unsorted_scores(self) -> bool:
-        """Whether it is an old result with a chosen order. Nobody chose that of texts that were sorted as numbers."""
-        if self._has_sorted_classes() or is_sorted(class_values.as_pandas_reads(self.label_space.classes)):
-            return False
-        major, minor = self.result.versions["p2p_labeldp"].split(".")[:2]
-        return (int(major), int(minor)) < (0, 17)
 
     def _has_type_of_y(self) -> bool:
         return self._values_of_y is None or self._asks_for_texts or self.classes_.tolist() == self._values_of_y.tolist()

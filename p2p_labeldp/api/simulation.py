@@ -23,6 +23,7 @@ from p2p_labeldp.api.simulated import Simulated as Simulated  # the reference do
 from p2p_labeldp.common_settings import CLUSTERS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import LearnerMethod
+from p2p_labeldp.data import class_types
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import cluster_remarks
@@ -193,7 +194,7 @@ def simulate(
     python_wording = {note: for_python(note) for note in table_notes}
     notes = [python_wording.get(note, note) for note in run.result.notes]
     if y is None:
-        values = class_values.as_pandas_reads(label_space.classes)
+        values = np.array(run.reading.values if run.reading else class_types.as_pandas_reads(label_space.classes))
     else:
         values = class_values.as_given(label_space.classes, y, classes)
     return Simulated(

@@ -3,6 +3,7 @@
 - ``datasets/``: the built-in data sets; ``user_tables/``: reading a user's own table
 - ``column_roles``: which columns of such a table become public, and the line that says so
 - ``labels``: the list of classes, and one peer's example; ``class_lists`` has the list as a command takes it
+- ``class_types``: the values of the classes, such as 10 for the name "10", which a saved model keeps
 - ``clustering``: the public rule that gives each peer its cluster; ``feature_scaling`` chooses its mean and scale
 - ``kmeans_clusters``: a given number of clusters; ``given_clusters`` expresses those of a user in the same form
 - ``sized_clusters``: clusters of a given size, whose ``centre_search`` uses ``equal_parts`` and ``borders``

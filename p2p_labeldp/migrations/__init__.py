@@ -9,6 +9,7 @@ Each module opens one kind of stored thing:
     earlier_columns.py      the same for the columns of a round that did not store how it had read them
     earlier_identifiers.py  which of these columns were left out as identifiers
     saved_tables.py         lets the repeat of a saved run read its table as the run did
+    saved_classes.py        finds the type of the classes of private updates that have saved only their names
     corrected_runs.py       keeps the corrected loss for a run that was saved when the method ``plain`` meant it
     corrected_loss.py       the same for a sweep or a measurement
     stored_sentences.py     finds mechanism, methods and remedies in the sentences of an old result

@@ -16,7 +16,7 @@
 - ``missing_reports``: why a real learner has no report of a member, and why that shows no selection
 - ``turnout``: who reported or fell silent and why clusters were lost, as far as the learner knows
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
-- ``noisy_table``: ``noisy.csv``, with the labels of ``class_numbers``; ``readme``: the page that explains the files
+- ``noisy_table``: ``noisy.csv``, with the labels of ``label_cells``; ``readme``: the page that explains the files
 - ``unfinished``: the note by which the directory of a real round says where that round is kept
 - ``run_files``: the names of the files that only some runs have
 - ``peer_table``: ``peers.csv``, which has a row for each peer of a seeded simulation

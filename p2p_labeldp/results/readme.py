@@ -13,7 +13,7 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
-from p2p_labeldp.results import adversaries, class_numbers, feature_sums, masked_rounds, noisy_table, run_files
+from p2p_labeldp.results import adversaries, feature_sums, label_cells, masked_rounds, noisy_table, run_files
 from p2p_labeldp.results.effects import Effects
 from p2p_labeldp.results.result import NoisyReports, Result
 from p2p_labeldp.results.rounding import digits_up, places_up
@@ -80,8 +80,10 @@ def text_of(
 
 def _columns(noisy: NoisyReports, classes: Sequence[str], reading: TableReading | None) -> Iterator[tuple[str, str]]:
     """Yields each kind of column, with its meaning."""
-    if numbers := class_numbers.whole_numbers(classes):
+    if numbers := label_cells.whole_numbers(classes):
         yield "label", f"the class itself: {_listed([str(number) for number in sorted(numbers)])}"
+    elif label_cells.has_number(classes):
+        yield "label", f"the class itself: {_listed([_quoted(cell) for cell in label_cells.cells_of(classes)])}"
     else:
         meanings = [f"{number} = {_quoted(name)}" for number, name in enumerate(classes)]
         rest = "" if reading is None else ', under "classes" in columns.json'

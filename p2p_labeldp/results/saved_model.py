@@ -2,7 +2,7 @@
 
 Two files of the run's directory belong together:
 
-- ``columns.json``: how the columns were read (``TableReading``)
+- ``columns.json``: how the columns were read, and the classes with their type (``TableReading``)
 - ``model.npz``: the parameters of the fitted model, as NumPy arrays
 
 Neither file can contain code. This module calculates scores from the saved arrays, so a model also works with another
@@ -24,6 +24,7 @@ import numpy.typing as npt
 from scipy.special import softmax
 
 from p2p_labeldp.config import saved_sweeps
+from p2p_labeldp.data.class_types import ClassValue
 from p2p_labeldp.data.labels import is_absence
 from p2p_labeldp.data.thread_limit import restoring_blas
 from p2p_labeldp.data.user_tables import NewRows, TableReading
@@ -58,8 +59,7 @@ class SavedModel:
     ``arrays`` has the ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
     reported; and the fitted parameters. A risk model can have ``term_*``. With two classes it has ``risk_*``. With
     more it has ``recalibrated``, and also ``class_*`` unless the calibration is part of its linear weights. A model
-    from private updates has ``longest``, the norm to which standardised rows are clipped, and can have
-    ``text_classes``.
+    from private updates has ``longest``, the norm to which standardised rows are clipped.
     """
 
     reading: TableReading
@@ -73,9 +73,11 @@ class SavedModel:
         return Calibration(**{field.name: self.arrays[f"risk_{field.name}"].item() for field in fields(Calibration)})
 
     @property
-    def has_text_classes(self) -> bool:
-        """Whether a program gave the classes as texts, although they look like numbers."""
-        return "text_classes" in self.arrays
+    def class_values(self) -> tuple[ClassValue, ...]:
+        """The classes in their saved order, with the type that they have in the user's labels."""
+        if "text_classes" in self.arrays:  # migration: 0.17.0 has noted only this about their type
+            return self.reading.classes
+        return self.reading.values
 
     @property
     def knows_others(self) -> bool:
@@ -172,7 +174,7 @@ def _calibration_arrays(arrays: Mapping[str, Any], calibration: ClassCalibration
 def files_of(model: SavedModel) -> dict[str, str | bytes]:
     """Returns the content of ``columns.json`` and ``model.npz`` for a model that is given as arrays, by file name."""
     packed = io.BytesIO()
-    reading = model.reading
+    reading = model.reading.with_values(model.class_values)
     np.savez_compressed(packed, **model.arrays)  # type: ignore[arg-type]  # no array is named like a keyword
     return {COLUMNS: msgspec.json.format(msgspec.json.encode(reading)).decode() + "\n", MODEL: packed.getvalue()}
 
@@ -198,6 +200,9 @@ def load(directory: str | Path) -> SavedModel:
                 raise ValueError(f"{MODEL} is larger than {MAX_MODEL_BYTES >> 30} GiB")
         with np.load(folder / MODEL, allow_pickle=False) as archive:
             arrays = {name: archive[name] for name in archive.files}
+        values = reading.class_values
+        if values is not msgspec.UNSET and not len(values) == len(set(values)) == len(reading.classes):
+            raise ValueError(f"{COLUMNS} needs one of its class_values for each class")
         later = max(int(arrays["version"]), reading.version) > _latest_version(arrays)
         fits = len(arrays["mean"]) == len(reading.features) and str(arrays["kind"]) in _KINDS
         model = SavedModel(reading=reading, arrays=arrays)

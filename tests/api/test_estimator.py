@@ -7,7 +7,6 @@ import numpy as np
 import pandas as pd
 import pytest
 from joblib import parallel_config
-from sklearn.base import clone
 from sklearn.datasets import load_breast_cancer
 from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
 from sklearn.ensemble import StackingClassifier
@@ -22,6 +21,7 @@ from p2p_labeldp import Accountant, LabelDPClassifier, release_labels, simulate
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 
 X, Y = load_breast_cancer(return_X_y=True)
+TRIAL = pytest.mark.filterwarnings("ignore:random_state is set")
 SHORT = LogisticRegression(max_iter=20)
 
 
@@ -35,7 +35,7 @@ def rows(n=120, seed=0):
 @pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")  # the checks use seeds and sorted rows
 @pytest.mark.parametrize("inner", [None, LinearSVC(random_state=0)], ids=repr)
 def test_scikit_learn_accepts_it(inner):
-    check_estimator(LabelDPClassifier(inner), on_skip=None)
+    check_estimator(LabelDPClassifier(inner, random_state=0), on_skip=None)
 
 
 def test_predictions_have_the_type_of_the_labels():
@@ -56,9 +56,10 @@ def test_a_fit_keeps_its_target_and_uses_all_of_it():
 
 
 @pytest.mark.slow
-def test_every_fit_of_cross_validation_is_counted():
+@TRIAL
+def test_every_fit_of_a_trial_with_folds_is_counted():
     features, labels = rows()
-    model = LabelDPClassifier(SHORT, clusters=2)
+    model = LabelDPClassifier(SHORT, clusters=2, random_state=0)
     cross_val_score(make_pipeline(MinMaxScaler(), model), features, labels, cv=3)
     assert len(model.accountant_.parts) == 3
     once, spent = LabelDPClassifier(SHORT).fit(features, labels).epsilon_, model.accountant_.epsilon()
@@ -72,21 +73,31 @@ def test_every_fit_of_cross_validation_is_counted():
 def test_ids_of_peers_show_that_a_label_was_not_in_every_fit():
     features, labels = rows()
     known, unknown = LabelDPClassifier(SHORT, clusters=2), LabelDPClassifier(SHORT, clusters=2)
-    folds = KFold(3)
-    cross_val_score(known, features, labels, cv=folds, params={"peers": np.arange(120)})
-    cross_val_score(unknown, features, labels, cv=folds)
+    for used, _ in KFold(3).split(features):
+        known.fit(features[used], labels[used], peers=used)
+        unknown.fit(features[used], labels[used])
     assert "3 releases, each label in at most 2" in repr(known.accountant_)
     assert known.accountant_.epsilon(1e-3) < unknown.accountant_.epsilon(1e-3)
 
 
+@TRIAL
 def test_threads_share_the_account_and_other_processes_refuse_to_release():
     features, labels = rows()
-    model = LabelDPClassifier(SHORT)
-    with pytest.raises(PrivacyError, match="n_jobs=1"):
-        pickle.loads(pickle.dumps(clone(model))).fit(features, labels)
+    for unsafe in (LabelDPClassifier(SHORT), LabelDPClassifier(SHORT, accountant=Accountant(), random_state=0)):
+        with pytest.raises(PrivacyError, match="n_jobs=1"):
+            pickle.loads(pickle.dumps(unsafe)).fit(features, labels)
+    model = LabelDPClassifier(SHORT, random_state=0)
     with parallel_config("threading"):
         cross_val_score(model, features, labels, cv=2, n_jobs=2)
     assert len(model.accountant_.parts) == 2
+
+
+@pytest.mark.slow
+@TRIAL
+def test_a_trial_gets_the_same_scores_in_other_processes():
+    model = LabelDPClassifier(SHORT, random_state=0)
+    here, there = (cross_val_score(model, *rows(), cv=2, n_jobs=n_jobs, error_score="raise") for n_jobs in (None, 2))
+    assert np.array_equal(here, there)
 
 
 @pytest.mark.medium
@@ -201,8 +212,9 @@ def test_a_simulation_reads_new_frames_as_it_read_the_first():
 
 
 @pytest.mark.slow
+@TRIAL
 def test_a_classifier_without_probabilities_has_an_auc():
-    model = LabelDPClassifier(make_pipeline(StandardScaler(), LinearSVC()), epsilon=20.0)
+    model = LabelDPClassifier(make_pipeline(StandardScaler(), LinearSVC()), epsilon=20.0, random_state=0)
     assert cross_val_score(model, X, Y, cv=KFold(2), scoring="roc_auc", error_score="raise").min() > 0.8
 
 

@@ -136,22 +136,6 @@ def test_every_caller_gets_the_scores_of_sorted_classes(classes):
         assert call(done.predict_proba, X) == pytest.approx(done.as_classifier().predict_proba(X))
 
 
-def as_an_earlier_version_made_it(classes):
-    done = simulated(classes)
-    done.result.versions["p2p_labeldp"] = "0.16.0"
-    return done
-
-
-def test_an_old_result_whose_texts_were_sorted_as_numbers_is_refused():
-    check_scores_are_refused(as_an_earlier_version_made_it(["2", "10"]))
-
-
-def test_an_old_result_keeps_the_columns_that_its_user_chose_and_says_that_they_are_unsorted():
-    done = as_an_earlier_version_made_it(UNSORTED)
-    with pytest.warns(UserWarning, match=r"not sorted.*as_classifier\(\)"):
-        assert done.predict_proba(X) == pytest.approx(done.as_classifier().predict_proba(X)[:, ::-1])
-
-
 def check_order_of_numpy(model, rows, y):
     assert model.classes_.tolist() == np.unique(y).tolist()
     for column, label in enumerate(np.unique(y)):

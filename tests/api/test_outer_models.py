@@ -1,13 +1,13 @@
-"""No model of scikit-learn around a private classifier, and no step before it, learns from the true labels."""
+"""No model around a private classifier, and no step before it, learns from the true labels."""
 
-import pickle
+import copy
 import warnings
 from contextlib import suppress
 
 import numpy as np
 import pytest
 from joblib import parallel_config
-from sklearn.base import BaseEstimator, ClassifierMixin, MetaEstimatorMixin, TransformerMixin, clone
+from sklearn.base import BaseEstimator, ClassifierMixin, TransformerMixin, clone
 from sklearn.calibration import CalibratedClassifierCV
 from sklearn.compose import make_column_transformer
 from sklearn.decomposition import PCA
@@ -18,11 +18,22 @@ from sklearn.feature_selection import RFE, SelectFromModel, SelectKBest, Varianc
 from sklearn.frozen import FrozenEstimator
 from sklearn.impute import IterativeImputer
 from sklearn.linear_model import LinearRegression, LogisticRegression
-from sklearn.model_selection import GridSearchCV, KFold, TunedThresholdClassifierCV, cross_val_score
+from sklearn.model_selection import (
+    FixedThresholdClassifier,
+    GridSearchCV,
+    KFold,
+    TunedThresholdClassifierCV,
+    cross_val_predict,
+    cross_val_score,
+    cross_validate,
+    learning_curve,
+    permutation_test_score,
+    validation_curve,
+)
 from sklearn.multiclass import OneVsOneClassifier
 from sklearn.neighbors import KNeighborsClassifier
-from sklearn.pipeline import make_pipeline, make_union
-from sklearn.preprocessing import StandardScaler, TargetEncoder
+from sklearn.pipeline import Pipeline, make_pipeline, make_union
+from sklearn.preprocessing import FunctionTransformer, StandardScaler, TargetEncoder
 from sklearn.utils import all_estimators
 
 from p2p_labeldp import Accountant, LabelDPClassifier
@@ -35,7 +46,7 @@ RANDOM = np.random.default_rng(0)
 X, Y = RANDOM.normal(size=(120, 3)), RANDOM.integers(2, size=120)
 TWO_COLUMNS = np.column_stack([Y, RANDOM.integers(2, size=120)])
 ESTIMATORS = dict(all_estimators())
-REFUSAL = "would use the true labels"
+REFUSAL = "would release the labels again; .*; for a trial that is not private, give random_state$"
 
 # How each model gets the classifier: by a parameter of this name, or by a function.
 REFUSED = {
@@ -43,7 +54,7 @@ REFUSED = {
         [
             *("AdaBoostClassifier", "AdaBoostRegressor", "BaggingClassifier", "BaggingRegressor"),
             *("CalibratedClassifierCV", "TunedThresholdClassifierCV", "SelfTrainingClassifier"),
-            *("OneVsOneClassifier", "OneVsRestClassifier", "OutputCodeClassifier"),
+            *("OneVsOneClassifier", "OneVsRestClassifier"),
             *("ClassifierChain", "RegressorChain", "MultiOutputRegressor", "RANSACRegressor", "IterativeImputer"),
             *("RFE", "RFECV", "SelectFromModel", "SequentialFeatureSelector"),
         ],
@@ -54,10 +65,9 @@ REFUSED = {
         ["StackingClassifier", "StackingRegressor", "VotingClassifier", "VotingRegressor"],
         lambda model: {"estimators": [("private", model)]},
     ),
+    # It does not use its member for a constant column of its random code, and all 40 are constant once in 2^40.
+    "OutputCodeClassifier": lambda model: {"estimator": model, "code_size": 20},
     "TransformedTargetRegressor": "regressor",
-}
-PASSING = {
-    "Pipeline": lambda model: {"steps": [("scale", StandardScaler()), ("private", model)]},
     "FixedThresholdClassifier": "estimator",
     "MultiOutputClassifier": "estimator",
     "GridSearchCV": lambda model: {"estimator": model, "param_grid": {}, "cv": 2},
@@ -70,12 +80,6 @@ PASSING = {
         "min_resources": 100,
     },
 }
-FIT_NO_CLASSIFIER = {
-    *("ColumnTransformer", "FeatureUnion", "FrozenEstimator"),
-    *("LinearDiscriminantAnalysis", "QuadraticDiscriminantAnalysis"),  # their estimator is one of a covariance
-    *("ExtraTreesClassifier", "ExtraTreesRegressor", "RandomForestClassifier", "RandomForestRegressor"),
-    *("IsolationForest", "RandomTreesEmbedding"),
-}
 
 
 def fit_around(name, how, model, **parameters):
@@ -84,42 +88,66 @@ def fit_around(name, how, model, **parameters):
     return outer.fit(X, TWO_COLUMNS if name.startswith("MultiOutput") or name.endswith("Chain") else Y)
 
 
-def takes_a_model(kind):
-    """A parameter shows that by its name, or by the methods that scikit-learn requires of its value."""
-    constraints = getattr(kind, "_parameter_constraints", {})
-    rules = [rule for listed in constraints.values() if isinstance(listed, list) for rule in listed]
-    names = kind._get_param_names()
-    return (
-        issubclass(kind, MetaEstimatorMixin)
-        or "steps" in names
-        or any("fit" in getattr(rule, "methods", ()) for rule in rules)
-        or any(word in name for name in names for word in ("estimator", "transformer", "classifier", "regressor"))
-    )
+TOOLS = {
+    "clone": clone,
+    "scores": lambda model: cross_val_score(model, X, Y, cv=2),
+    "models": lambda model: cross_validate(model, X, Y, cv=KFold(2), return_estimator=True, n_jobs=2),
+    "predictions": lambda model: cross_val_predict(model, X, Y, cv=list(KFold(2).split(X))),
+    "learning curve": lambda model: learning_curve(model, X, Y, cv=2, train_sizes=[1.0]),
+    "permutations": lambda model: permutation_test_score(model, X, Y, cv=2, n_permutations=1),
+    "search": lambda model: GridSearchCV(model, {}, cv=2).fit(X, Y),
+    "candidate": lambda model: GridSearchCV(Pipeline([("last", LogisticRegression())]), {"last": [model]}, cv=2).fit(X, Y),
+    "validation curve": lambda model: validation_curve(
+        Pipeline([("last", model)]), X, Y, param_name="verbose", param_range=[False], cv=2
+    ),
+}
 
 
-def test_every_meta_estimator_of_scikit_learn_is_classified():
-    found = {name for name, kind in ESTIMATORS.items() if takes_a_model(kind)}
-    assert found == {*REFUSED, *PASSING, *FIT_NO_CLASSIFIER}
+@pytest.mark.parametrize("tool", TOOLS)
+def test_only_a_classifier_with_a_seed_can_be_cloned(tool):
+    private, trial = LabelDPClassifier(), LabelDPClassifier(random_state=0)
+    with parallel_config("threading"):
+        for model in (private, make_pipeline(StandardScaler(), private)):
+            with pytest.raises(PrivacyError, match=rf"each copy {REFUSAL}") as refusal:
+                TOOLS[tool](model)
+            assert "inside, as in LabelDPClassifier(GridSearchCV(...))" in str(refusal.value)
+        TOOLS[tool](trial)
+    assert not private.accountant_.parts
+    assert tool == "clone" or trial.accountant_.parts
+
+
+def test_a_search_cannot_take_the_seed_away():
+    trial = LabelDPClassifier(random_state=0)
+    with pytest.raises(ValueError, match="GridSearchCV around LabelDPClassifier"):  # all of its fits have failed
+        GridSearchCV(trial, {"random_state": [None]}, cv=2).fit(X, Y)
+    assert not trial.accountant_.parts
 
 
 @pytest.mark.parametrize("n_jobs", [None, 2])
 @pytest.mark.parametrize("name", REFUSED)
 def test_a_model_that_learns_from_labels_is_refused_before_a_release(name, n_jobs):
     private = LabelDPClassifier()
-    error, words = PrivacyError, f"{REFUSAL}.*; (put it inside|train it)"
+    error, words = PrivacyError, REFUSAL
     if name == "AdaBoostClassifier":  # it refuses the classifier first
         error, words = ValueError, "doesn't support sample_weight"
+    elif name in ("StackingRegressor", "VotingRegressor"):  # so do these
+        error, words = ValueError, "should be a regressor"
     for member in (private, make_pipeline(StandardScaler(), private), GridSearchCV(private, {}, n_jobs=n_jobs)):
         with parallel_config("threading"), pytest.raises(error, match=words):
             fit_around(name, REFUSED[name], member, n_jobs=n_jobs)
     assert not private.accountant_.parts
 
 
-@pytest.mark.parametrize("name", PASSING)
-def test_a_model_that_passes_labels_on_is_fitted_and_counted(name):
-    private = LabelDPClassifier()
-    assert len(fit_around(name, PASSING[name], private).predict(X)) == len(X)
-    assert private.accountant_.parts
+def test_the_ways_out_for_a_threshold_and_for_two_columns_work():
+    with pytest.raises(PrivacyError, match=r"first, and then only predict with FixedThresholdClassifier\(classifier"):
+        fit_around("FixedThresholdClassifier", "estimator", LabelDPClassifier())
+    with pytest.raises(PrivacyError, match="one classifier for each column of labels, and give them one accountant"):
+        fit_around("MultiOutputClassifier", "estimator", LabelDPClassifier())
+    spent = Accountant()
+    first, _ = (LabelDPClassifier(accountant=spent).fit(X, column) for column in TWO_COLUMNS.T)
+    predicted = FixedThresholdClassifier(first, threshold=0.5).predict(X)
+    assert np.array_equal(predicted, first.predict_proba(X)[:, 1] >= 0.5)
+    assert len(spent.parts) == 2
 
 
 def stack(member, **parameters):
@@ -150,7 +178,43 @@ class Wrapper(ClassifierMixin, BaseEstimator):
         return self.model.predict(X)
 
 
+class ForeignStack(ClassifierMixin, BaseEstimator):
+    """An ensemble of another library. It gets its member by the function ``take``, and memorises the labels."""
+
+    def __init__(self, members, take):
+        self.members = members
+        self.take = take
+
+    def fit(self, X, y):
+        self.members_ = [self.take(member).fit(X, y) for member in self.members]
+        self.last_ = KNeighborsClassifier(1).fit(X, y)
+        return self
+
+    def predict(self, X):
+        return self.last_.predict(X)
+
+
+class Builder(ClassifierMixin, BaseEstimator):
+    """Creates the classifier in its fit."""
+
+    def __init__(self, accountant=None):
+        self.accountant = accountant
+
+    def fit(self, X, y):
+        self.model_ = LabelDPClassifier(accountant=self.accountant).fit(X, y)
+        self.classes_ = self.model_.classes_
+        return self
+
+    def predict(self, X):
+        return self.model_.predict(X)
+
+
 NESTED = {
+    "foreign stack": lambda model: ForeignStack([model], clone),
+    "foreign stack that copies": lambda model: ForeignStack([make_pipeline(model)], copy.deepcopy),
+    "foreign stack without copies": lambda model: ForeignStack([model], lambda member: member),
+    "wrapper": Wrapper,
+    "builder in a stack": lambda model: stack(Builder(model.accountant_)),
     "last model of a stack": lambda model: StackingClassifier([("plain", LogisticRegression())], model),
     "beside a plain voter": lambda model: VotingClassifier([("plain", KNeighborsClassifier(1)), ("private", model)]),
     "stack in a pipeline": lambda model: make_pipeline(StandardScaler(), stack(model)),
@@ -187,6 +251,8 @@ def frozen():
 
 
 FITTED = {
+    "foreign stack": lambda model: ForeignStack([FrozenEstimator(model)], clone),
+    "frozen last step": lambda model: make_pipeline(TargetEncoder(), FrozenEstimator(model)),
     "frozen pipeline": lambda model: stack(FrozenEstimator(make_pipeline(model))),
     "prefit stack": lambda model: stack(model, cv="prefit"),
     "prefit threshold": lambda model: TunedThresholdClassifierCV(model, cv="prefit", refit=False),
@@ -205,23 +271,26 @@ def test_no_model_learns_around_a_frozen_classifier(name, frozen):
         fit_around(name, REFUSED[name], frozen, n_jobs=2)
 
 
-def test_a_frozen_classifier_can_be_scored_and_used_inside_another(frozen):
-    assert np.isfinite(cross_val_score(frozen, X, Y)).all()
+def test_an_estimator_that_creates_the_classifier_is_a_program_like_any_other():
+    assert len(make_pipeline(StandardScaler(), Builder()).fit(X, Y)[-1].model_.accountant_.parts) == 1
+    with pytest.raises(PrivacyError, match=r"^TargetEncoder before"):
+        make_pipeline(TargetEncoder(), Builder()).fit(X, Y)
+
+
+def test_a_fitted_classifier_can_predict_during_other_fits_and_be_a_member_inside_another(frozen):
+    assert FunctionTransformer(frozen.predict_proba).fit_transform(X).shape == (120, 2)
     assert len(LabelDPClassifier(stack(frozen, cv=2)).fit(X, Y).accountant_.parts) == 1
 
 
-def test_without_the_refusal_a_stack_gives_the_labels_away_and_a_stored_one_still_predicts(monkeypatch):
-    with monkeypatch.context() as patch:
-        patch.setattr(outer_models, "refuse", lambda _frames: None)
-        stored = pickle.dumps(stack(LabelDPClassifier(), cv=KFold(2)).fit(X, Y))
-    loaded = pickle.loads(stored)
-    assert loaded.score(X, Y) > 0.7  # with 120 random labels, guessing reaches that with a probability below 1e-5
-    clone(loaded)
+def test_without_the_refusal_a_stack_gives_the_labels_away(monkeypatch):
+    monkeypatch.setattr(outer_models, "running_fits", lambda *_: [])
+    assert NESTED["foreign stack without copies"](LabelDPClassifier()).fit(X, Y).score(X, Y) == 1
 
 
 @pytest.mark.parametrize(
     "inner",
     [
+        GridSearchCV(LogisticRegression(), {"alpha": [0.1, 1]}, cv=2),
         stack(LogisticRegression(), cv=2),
         CalibratedClassifierCV(LogisticRegression(), cv=2),
         TunedThresholdClassifierCV(LogisticRegression(), cv=2),
@@ -234,21 +303,47 @@ def test_the_way_out_releases_once(inner):
     assert (model.predict_proba(X).shape, len(model.accountant_.parts)) == ((120, 2), 1)
 
 
-class Tagged(TransformerMixin, BaseEstimator):
+class IgnoresLabels(TransformerMixin, BaseEstimator):
+    def fit(self, X, y=None):
+        return self
+
+    def transform(self, X):
+        return X
+
+
+class Untagged(IgnoresLabels):
+    def fit(self, X, labels):
+        return self
+
+
+class OnlyTransforming(IgnoresLabels):
+    def fit_transform(self, X, y):
+        return X
+
+
+class WithoutBase:
     def fit(self, X, y):
         return self
 
     def transform(self, X):
         return X
 
+
+class Tagged(IgnoresLabels):
     def __sklearn_tags__(self):
         tags = super().__sklearn_tags__()
         tags.target_tags.required = True
         return tags
 
 
-class IgnoresLabels(Tagged):
-    __sklearn_tags__ = BaseEstimator.__sklearn_tags__
+class DerivedPipeline(Pipeline):
+    """Has its own ``fit``, like the pipeline of imbalanced-learn."""
+
+    def fit(self, X, y=None):
+        for _, step in self.steps[:-1]:
+            X = step.fit_transform(X, y)
+        self.steps[-1][1].fit(X, y)
+        return self
 
 
 READERS = {
@@ -258,15 +353,19 @@ READERS = {
     "RFE": RFE(LogisticRegression()),
     "SelectFromModel": SelectFromModel(LogisticRegression()),
     "Tagged": Tagged(),
+    "Untagged": make_union(Untagged()),
+    "OnlyTransforming": OnlyTransforming(),
+    "WithoutBase": make_pipeline(WithoutBase(), IgnoresLabels()),
 }
 
 
+@pytest.mark.parametrize("kind", [Pipeline, DerivedPipeline])
 @pytest.mark.parametrize("name", READERS)
-def test_an_earlier_step_that_reads_labels_is_refused(name):
+def test_an_earlier_step_that_reads_labels_is_refused(name, kind):
     private = LabelDPClassifier()
-    for last in (private, make_pipeline(StandardScaler(), private), GridSearchCV(private, {}, n_jobs=2)):
-        with parallel_config("threading"), pytest.raises(PrivacyError, match=rf"^{name} before .*pipeline\({name}"):
-            make_pipeline(READERS[name], StandardScaler(), last).fit(X, Y)
+    for last in (private, make_pipeline(StandardScaler(), private)):
+        with pytest.raises(PrivacyError, match=rf"^{name} before .*pipeline\({name}"):
+            kind([("reader", READERS[name]), ("scaler", StandardScaler()), ("last", last)]).fit(X, Y)
     assert not private.accountant_.parts
 
 

@@ -3,7 +3,6 @@
 import numpy as np
 import pandas as pd
 import pytest
-from sklearn.base import clone
 from sklearn.exceptions import NotFittedError
 from sklearn.linear_model import LogisticRegression
 from sklearn.utils.class_weight import compute_sample_weight
@@ -95,7 +94,7 @@ def test_a_column_that_reveals_the_label_is_refused_unless_it_is_kept():
     revealing = X.assign(treated=Y)
     with pytest.raises(PrivacyError, match=r"'treated'.*keep="):
         LabelDPClassifier().fit(revealing, Y)
-    assert clone(LabelDPClassifier(keep=["treated"])).fit(revealing, Y).n_features_in_ == 3
+    assert LabelDPClassifier(keep=["treated"]).fit(revealing, Y).n_features_in_ == 3
 
 
 def test_the_estimator_does_not_get_the_index_of_a_frame():

@@ -105,8 +105,8 @@ def test_a_model_never_changes_its_columns_in_silence(name):
         columns = [list(map(str, classes)).index(str(label)) for label in classifier.classes_]
         assert classifier.predict_proba(rows) == pytest.approx(scores[:, columns], abs=1e-5)
     if name in ("simulate-unsorted", "open_round"):  # rounds of labels, with an order that the user chose
-        with pytest.warns(UserWarning, match=r"not sorted.*as_classifier\(\)"):
-            assert model.predict_proba(rows) == pytest.approx(scores, abs=1e-5)
+        with pytest.raises(ConfigurationError, match=r"not sorted.*as_classifier\(\)"):
+            model.predict_proba(rows)
         return
     try:
         assert model.predict_proba(rows) == pytest.approx(scores, abs=1e-5)
@@ -177,5 +177,5 @@ def test_an_accountant_keeps_what_was_spent_and_its_budget(version, epsilon):
 @pytest.mark.parametrize("version", ["0.15.0", "0.16.0", "0.17.0"])
 def test_a_classifier_and_its_clone_keep_their_parameters(version):
     model = unpickled(version, "classifier-unfitted")
-    for same in [model, clone(model)]:
+    for same in [model, clone(copy.copy(model).set_params(random_state=0))]:
         assert (same.flip_probability, same.cluster_size, same.adversary, same.keep) == (0.2, 30, "malicious", None)

@@ -1,5 +1,6 @@
-"""``noisy.csv`` has classes that are whole numbers as themselves, and every command that reads it knows that."""
+"""``noisy.csv`` has the classes themselves if one is a number, and every command that reads it knows that."""
 
+import csv
 import io
 import json
 import shutil
@@ -9,28 +10,39 @@ import pandas as pd
 import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.results import class_numbers, noisy_table
+from p2p_labeldp.results import label_cells, noisy_table
 from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.statement import verify
 
 
 @pytest.mark.parametrize(
-    ("classes", "numbers"),
+    ("classes", "cells"),
     [
-        (("1", "0"), [1, 0]),
-        (("5", "4", "-3"), [5, 4, -3]),
-        (("1.0", "0.0"), [1, 0]),
-        (("+1", "-1"), [1, -1]),
-        (("yes", "no"), [0, 1]),
-        (("1", "0", "(other)"), [0, 1, 2]),
-        (("2.5", "1"), [0, 1]),
-        (("1", "01"), [0, 1]),
-        (("1_0", "\N{ARABIC-INDIC DIGIT TWO}"), [0, 1]),
-        (("9007199254740993", "9007199254740992"), [0, 1]),
+        (("1", "0"), "1 0"),
+        (("5", "4", "-3"), "5 4 -3"),
+        (("1.0", "0.0"), "1 0"),
+        (("+1", "-1"), "1 -1"),
+        (("yes", "no"), "0 1"),
+        (("1", "0", "(other)"), "1 0 (other)"),
+        (("2.5", "1"), "2.5 1"),
+        (("-0.5", "1e3"), "-0.5 1e3"),
+        (("1", "01"), "1 01"),
+        (("1_0", "\N{ARABIC-INDIC DIGIT TWO}"), "0 1"),
+        (("9007199254740993", "9007199254740992"), "9007199254740993 9007199254740992"),
+        (("1", "=A1", "'=A1", "'90s"), "1 '=A1 ''=A1 '90s"),
     ],
 )
-def test_only_different_whole_numbers_stand_for_themselves(classes, numbers):
-    assert class_numbers.label_numbers(classes) == numbers
+def test_an_index_stands_for_a_class_only_if_no_class_is_a_number(classes, cells):
+    assert label_cells.cells_of(classes) == cells.split()
+
+
+def test_a_class_keeps_its_commas_quotes_and_brackets():
+    classes = ("1", 'more, or "[many]"', "two\nlines", "a\rb", "größer")
+    peers = np.arange(len(classes))
+    file = io.BytesIO()
+    noisy_table.write(NoisyReports(peers=peers, clusters=peers, features=peers[:, None], labels=peers), classes, file)
+    rows = list(csv.reader(io.StringIO(file.getvalue().decode(), newline="")))
+    assert rows[1:] == [[str(peer), str(peer), name] for peer, name in enumerate(classes)]
 
 
 def test_features_of_any_magnitude_are_saved_as_repr_writes_them():
@@ -106,3 +118,21 @@ def test_one_changed_label_fails_even_if_no_file_names_the_classes(saved, tmp_pa
     change_labels(run, lambda labels: labels.mask(labels.index == 0, 1 - labels))
     assert statuses(run)["noisy.csv"] == "failed"
     assert main(["view", str(run), "--as", "learner"]) == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mechanism", ["resampling", "masked_counts"])
+@pytest.mark.parametrize("classes", [("0", "0.5", "1", "2"), ("3", "2", "1", "more, or none")], ids=" ".join)
+def test_classes_beside_a_number_are_written_explained_and_verified(tmp_path, classes, mechanism):
+    random = np.random.default_rng(0)
+    table = {"age": random.uniform(20, 80, 300).round(1), "y": random.choice(classes, 300, p=[0.1, 0.1, 0.7, 0.1])}
+    pd.DataFrame(table).to_csv(tmp_path / "t.csv", index=False)
+    run, options = tmp_path / "run", f"--label y --epsilon 3 --seed 1 --engine population --mechanism {mechanism}"
+    assert main(["run", str(tmp_path / "t.csv"), *options.split(), "--out", str(run)]) == 0
+    written = pd.read_csv(run / "noisy.csv", dtype=str)
+    assert (set(written["label"]), written["label"].mode()[0]) == (set(classes), "1")
+    assert "the class itself" in (run / "README.txt").read_text(encoding="utf-8")
+    assert verify(run).holds
+    assert main(["view", str(run), "--as", "learner"]) == 0
+    written.replace({"label": {"1": "2", "2": "1"}}).to_csv(run / "noisy.csv", index=False)
+    assert statuses(run)["noisy.csv"] == "failed"

@@ -33,6 +33,7 @@ class Rows:
         index: The index of a data frame, by which messages name its rows.
         categorical: Names of the columns that have the type of categories in a data frame.
         stored_lists: Names of the columns that have the type of lists in a Parquet or Feather file.
+        stored_texts: Names of the columns that have the type of texts in such a file, or in a statistics file.
         unreadable: By name, why a column of the file has no cells here.
     """
 
@@ -50,6 +51,7 @@ class Rows:
     index: Sequence[object] | None = None
     categorical: tuple[str, ...] = ()
     stored_lists: tuple[str, ...] = ()
+    stored_texts: tuple[str, ...] = ()
     unreadable: Mapping[str, str] = field(default_factory=dict)
     _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
     _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)

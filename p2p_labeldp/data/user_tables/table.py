@@ -191,6 +191,8 @@ def _examine(
     if result.questions or space is None:
         return result
     reading = TableReading.of(rows, label=label, classes=space.classes, columns=features.readings)
+    if label in rows.stored_texts:
+        reading = reading.with_values(space.classes)
     table = UserTable(
         features=features.matrix(),
         labels=about_labels.indices[kept].astype(np.uint8),

@@ -6,13 +6,15 @@ Training and scoring use the same record and the same examination of numbers, so
     rows = reading.apply(user_tables.read("new.csv"))
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data import class_types
+from p2p_labeldp.data.class_types import ClassValue
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import unnamed_values
 from p2p_labeldp.data.user_tables.cells import Cells
@@ -69,7 +71,8 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
     columns of the training table in their order, also those that are left out, each with its name in a data frame. It
     is set only if it says more than ``columns``. ``unnamed_shares`` has, for each column of many categories or of
     lists, the shares of the training rows with which new rows are compared. A learner's table is often invented, so it
-    sets none.
+    sets none. ``class_values`` has each class with the type of the user's labels. It is set if their source has types,
+    as a program or a Parquet file does, and always when a model is saved.
     """
 
     label: str
@@ -78,6 +81,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
     version: int = 1
     header: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
     unnamed_shares: dict[str, UnnamedShares] | msgspec.UnsetType = msgspec.UNSET
+    class_values: tuple[ClassValue, ...] | msgspec.UnsetType = msgspec.UNSET
 
     def __repr__(self) -> str:
         return brief_repr(self)
@@ -94,6 +98,20 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
         """Returns the reading with the ``unnamed_shares`` of the training table, which has these ``features``."""
         shares = unnamed_values.shares_in(self.columns, features)
         return msgspec.structs.replace(self, unnamed_shares=shares) if shares else self
+
+    def with_values(self, values: Iterable[object]) -> TableReading:
+        """Returns the reading with these ``class_values``, which are in the order of ``classes``."""
+        return msgspec.structs.replace(self, class_values=class_types.storable(values, self.classes))
+
+    def with_classes_in(self, order: Sequence[int]) -> TableReading:
+        """Returns the reading with its classes in another order, which is given by their present indices."""
+        reading = msgspec.structs.replace(self, classes=tuple(self.classes[index] for index in order))
+        return reading.with_values(self.class_values[index] for index in order) if self.class_values else reading
+
+    @property
+    def values(self) -> tuple[ClassValue, ...]:
+        """The ``class_values``, or else the classes as pandas reads them from a file without types."""
+        return self.class_values or class_types.as_pandas_reads(self.classes)
 
     @property
     def frame_names(self) -> dict[str, str]:

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-import msgspec
 import numpy as np
 import numpy.typing as npt
 
@@ -80,7 +79,7 @@ class UserTable:
             self,
             labels=np.argsort(order).astype(np.uint8)[self.labels],
             label_space=LabelSpace(classes=classes),
-            reading=self.reading and msgspec.structs.replace(self.reading, classes=classes),
+            reading=self.reading and self.reading.with_classes_in(order),
         )
 
     def with_groups(self, groups: npt.NDArray[np.int64], names: Sequence[Any], column: str | None = None) -> UserTable:

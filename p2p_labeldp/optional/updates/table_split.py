@@ -66,7 +66,7 @@ class TableSplit:
     def with_classes_in(self, order: Sequence[int]) -> TableSplit:
         """Returns the same rows with their classes in another order, which is given by their present indices."""
         public, new_index = self.public, np.argsort(order).astype(np.uint8)
-        reading = msgspec.structs.replace(public.reading, classes=tuple(public.reading.classes[old] for old in order))
+        reading = public.reading.with_classes_in(order)
         labels = tuple(new_index[list(public.labels)].tolist())
         public = msgspec.structs.replace(public, reading=reading, labels=labels)
         return replace(self, public=public, labels=new_index[self.labels])

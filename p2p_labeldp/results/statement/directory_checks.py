@@ -5,7 +5,7 @@ import hashlib
 import json
 import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,10 +15,11 @@ import msgspec
 
 from p2p_labeldp.config import written
 from p2p_labeldp.config.saved_runs import ORIGINS
+from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import class_numbers, masked_rounds, mechanism_guarantees, run_files, turnout
+from p2p_labeldp.results import label_cells, masked_rounds, mechanism_guarantees, run_files, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result, infer_engine
@@ -31,6 +32,7 @@ from p2p_labeldp.user_io.wording import counted
 _MODEL_FILES = (run_files.MODEL, run_files.COLUMNS)
 _CHECKED_FILES = {content.NAME, evidence_checks.NAME, "config.json", "result.json", "facts.jsonl", "noisy.csv"}
 _UP_TO_0_16 = re.compile(r"0\.(\d|1[0-6])\.")
+_INDICES = tuple(map(str, range(MAX_CLASSES)))
 _NAMED_FILES = 5  # other files that a line lists
 
 
@@ -43,7 +45,7 @@ class Kept:
     """The files that a statement is compared with. ``reports`` has cluster and label of each row in ``noisy.csv``.
 
     These labels are indices into the classes, as in the events. ``lacks_classes`` says that no file names the classes,
-    so that the labels are the numbers of the file.
+    so that the labels of the file were taken for indices. Each other label has its own negative number.
     """
 
     config: bytes
@@ -67,18 +69,27 @@ def read(directory: Path) -> Kept:
         with untrusted_files.opened(directory / "noisy.csv") as file:
             rows = csv.reader(line.decode("utf-8") for line in untrusted_files.lines_of(file))
             next(rows)
-            reports = [(int(row[-2]), int(row[-1])) for row in rows]
+            written = [(int(row[-2]), row[-1]) for row in rows]
     except (OSError, ValueError, csv.Error, IndexError, StopIteration) as exc:
         reason = exc.strerror if isinstance(exc, OSError) else str(exc) or "noisy.csv is not a table"
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {reason}", field="DIR") from exc
     except ConfigurationError as exc:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {exc}", field="DIR") from exc
-    if _UP_TO_0_16.match(result.versions.get("p2p_labeldp", "")):  # migration: these wrote every label as its index
-        return Kept(config=config, result=result, facts=summary, reports=reports)
-    if classes := _classes(directory, result):
-        indices = {number: index for index, number in enumerate(class_numbers.label_numbers(classes))}
-        reports = [(cluster, indices.get(number, -1)) for cluster, number in reports]
-    return Kept(config=config, result=result, facts=summary, reports=reports, lacks_classes=not classes)
+    cells = _label_cells(directory, result)
+    indices = {cell: index for index, cell in enumerate(cells or _INDICES)}
+    reports = [(cluster, indices.setdefault(cell, -len(indices))) for cluster, cell in written]
+    return Kept(config=config, result=result, facts=summary, reports=reports, lacks_classes=not cells)
+
+
+def _label_cells(directory: Path, result: Result) -> Sequence[str]:
+    """Returns what stands for each class in the run's ``noisy.csv``; nothing if no file names the classes."""
+    version = result.versions.get("p2p_labeldp", "")
+    if _UP_TO_0_16.match(version):  # migration: these wrote every label as its index
+        return _INDICES
+    classes = _classes(directory, result)
+    if version.startswith("0.17.") and classes and not label_cells.whole_numbers(classes):  # migration: so did this
+        return _INDICES
+    return label_cells.cells_of(classes)
 
 
 def _classes(directory: Path, result: Result) -> list[str]:
@@ -246,7 +257,7 @@ def _noisy(statement: Statement, kept: Kept) -> Check:
     peers = sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))
     accepted = [kept.facts.accepted[peer] for peer in peers]
     has_lost_classes = kept.lacks_classes and run_files.COLUMNS in statement.model
-    if has_lost_classes and class_numbers.agree_but_for_numbering(kept.reports, accepted):
+    if has_lost_classes and label_cells.agree_but_for_names(kept.reports, accepted):
         return unchecked("noisy.csv", f"which class each of its labels means needs {run_files.COLUMNS}")
     if accepted != kept.reports:
         return failed("noisy.csv", "has other clusters or labels than the events")

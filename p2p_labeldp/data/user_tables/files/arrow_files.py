@@ -58,6 +58,11 @@ def columns_of(content: Content, leave_out: Collection[str]) -> Iterator[tuple[A
         yield field, reasons.get(place) or _cells_of(column_at[place])
 
 
+def is_text(kind: Any) -> bool:
+    """Returns whether an Arrow type is that of texts, or of categories that are texts."""
+    return str(kind.value_type if types.is_dictionary(kind) else kind) in ("string", "large_string", "string_view")
+
+
 def _reasons_not_to_unpack(
     schema: Any, size: FileSize, leave_out: Collection[str], *, file_name: str
 ) -> dict[int, str]:
@@ -119,7 +124,7 @@ def _cells_of_lists(lists: Any) -> Cells | str:
         item_type = item_type.value_type
     if types.is_floating(item_type) or types.is_decimal(item_type):
         return f"its values are lists of numbers; to use them, {SPLIT_VECTORS}"
-    if not (types.is_integer(item_type) or str(item_type) in ("string", "large_string", "string_view", "null")):
+    if not (types.is_integer(item_type) or is_text(item_type) or types.is_null(item_type)):
         return (
             f"its values are lists of the type {str(item_type)[:40]!r}; only those of texts or whole numbers are read"
         )

@@ -26,6 +26,7 @@ class _Column(NamedTuple):
     cells: Cells | str
     value_labels: dict[str, float]
     has_lists: bool = False
+    has_texts: bool = False
 
 
 def read_statistics_file(content: Content, *, leave_out: Collection[str] = ()) -> Rows:
@@ -56,6 +57,7 @@ def read_statistics_file(content: Content, *, leave_out: Collection[str] = ()) -
         value_labels={name: column.value_labels for name, column in by_name.items() if column.value_labels},
         frame_names={name: column.name for name, column in by_name.items()},
         stored_lists=tuple(name for name, column in by_name.items() if column.has_lists),
+        stored_texts=tuple(name for name, column in by_name.items() if column.has_texts),
         unreadable=unreadable,
     )
 
@@ -69,7 +71,7 @@ def _of_arrow(content: Content, leave_out: Collection[str]) -> list[_Column]:
         raise _missing("parquet", "a Parquet or Feather file") from exc
     try:
         return [
-            _Column(column.name, cells, {}, hasattr(column.type, "value_field"))
+            _Column(column.name, cells, {}, hasattr(column.type, "value_field"), arrow_files.is_text(column.type))
             for column, cells in arrow_files.columns_of(content, leave_out)
         ]
     except MemoryError:  # that of Arrow is an ArrowException too
@@ -113,7 +115,8 @@ def _of_statistics(content: Content) -> list[_Column]:
             labels = about.variable_value_labels.get(name, {})
             encoder.add([labels.get(cell, cell) for cell in cells] if labels else cells)
             numbers = {cleaned(text): float(value) for value, text in labels.items() if not isinstance(value, str)}
-            columns.append(_Column(str(name), encoder.cells(), numbers))
+            has_texts = about.readstat_variable_types[name] == "string"
+            columns.append(_Column(str(name), encoder.cells(), numbers, has_texts=has_texts))
     return columns
 
 
