@@ -39,7 +39,7 @@ MINIMUM_BLOCKS = {
     "docs/guide/deploy.md": 1,
     "docs/guide/measure.md": 6,
     "docs/guide/people.md": 2,
-    "docs/guide/python.md": 5,
+    "docs/guide/python.md": 6,
     "docs/guide/simulate.md": 6,
     "docs/guide/tutorial.md": 11,
     "docs/optional/audits.md": 8,
