@@ -38,7 +38,7 @@ def save_run(folder, *options, classes=("no", "yes"), rows=6000, age="age"):
         (("no", "yes"), ["--cluster-size", "30", "--classes", "yes,no"]),
         ((0, 1), ["--classes", "1,0"]),
         ((0.5, 1), []),
-        (("never", "0"), []),
+        (("no", "1"), []),
         (("0", "some"), ["--classes", "some,0"]),
         ((1, 2), ["--mechanism", "uniform_rr"]),
     ],

@@ -11,6 +11,7 @@ from typing import Any
 import joblib
 import numpy as np
 import numpy.typing as npt
+from sklearn import config_context
 from sklearn.pipeline import Pipeline
 
 from p2p_labeldp.errors import ConfigurationError
@@ -79,7 +80,8 @@ def rehearse(
     others = [classes[(share * len(classes)).astype(np.int64)] for share in (blurred, blurred**6, blurred ** (1 / 3))]
     few = np.unique(np.linspace(0, rows - 1, _TRIAL_ROWS).astype(np.int64))
     try:
-        with hiding(), joblib.parallel_config("sequential"):  # the warnings of a worker could not be hidden
+        # The warnings of a worker could not be hidden, and a program can have turned the checks of parameters off.
+        with hiding(), joblib.parallel_config("sequential"), config_context(skip_parameter_validation=False):
             if array is not None:
                 few = np.union1d(few, [array.argmin(axis=0), array.argmax(axis=0)])
                 with suppress(Exception):  # whatever the user's classifier raises
