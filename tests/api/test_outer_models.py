@@ -96,7 +96,9 @@ TOOLS = {
     "learning curve": lambda model: learning_curve(model, X, Y, cv=2, train_sizes=[1.0]),
     "permutations": lambda model: permutation_test_score(model, X, Y, cv=2, n_permutations=1),
     "search": lambda model: GridSearchCV(model, {}, cv=2).fit(X, Y),
-    "candidate": lambda model: GridSearchCV(Pipeline([("last", LogisticRegression())]), {"last": [model]}, cv=2).fit(X, Y),
+    "candidate": lambda model: GridSearchCV(Pipeline([("last", LogisticRegression())]), {"last": [model]}, cv=2).fit(
+        X, Y
+    ),
     "validation curve": lambda model: validation_curve(
         Pipeline([("last", model)]), X, Y, param_name="verbose", param_range=[False], cv=2
     ),
