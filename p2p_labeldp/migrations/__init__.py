@@ -10,6 +10,7 @@ Each module opens one kind of stored thing:
     round_columns.py        finds the columns of a round that has stored them without the rest of its question
     earlier_identifiers.py  which columns an earlier version has left out as identifiers
     saved_tables.py         lets the repeat of a saved run read its table as the run did
+    saved_classes.py        finds the type of the classes of private updates that have saved only their names
     corrected_runs.py       keeps the corrected loss for a run that was saved when the method ``plain`` meant it
     corrected_loss.py       the same for a sweep or a measurement
     stored_sentences.py     finds mechanism, methods and remedies in the sentences of an old result
