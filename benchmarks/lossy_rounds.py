@@ -6,7 +6,7 @@ The rounds are the demo's, with 455 peers and default settings under both advers
 100 peers. The targets are means over the seeds: 99 % report at a message loss of up to 0.2, and 95 % if a delay of
 0.3 s is added to that loss. At a loss of 0.4 with that delay, 97 % report. If a tenth of the peers leave, 78 % report.
 This case is only for resampling, because the default settings of masked counts do not tolerate it. The exit status is 1
-if a target is missed.
+if a target is missed. The seconds are simulated ones.
 """
 
 import argparse
@@ -36,7 +36,9 @@ def meets_target(name: str, settings: dict[str, Any], case: str, seeds: int) -> 
     (point,) = done.means
     share, worst = point["reported_share"], min(point["reported_share_runs"])
     messages = fmean(row["messages"] for row in done.rows)
-    print(f"{name:21}  {case:14}  {share:8.2%}  {worst:10.2%}  {target:6.0%}  {messages:8,.0f}", flush=True)
+    seconds = fmean(row["round_seconds"] for row in done.rows)
+    figures = f"{share:8.2%}  {worst:10.2%}  {target:6.0%}  {messages:8,.0f}  {seconds:7.0f}"
+    print(f"{name:21}  {case:14}  {figures}", flush=True)
     return share >= target
 
 
@@ -49,7 +51,7 @@ def main() -> int:
     given = parser.parse_args()
     if given.mechanism == ["masked_counts"] and (given.adversary or "leaving" in (given.case or ())):
         parser.error("--adversary and --case leaving are for resampling; leave them out, or add --mechanism resampling")
-    print("round                  case            reported  worst seed  target  messages")
+    print("round                  case            reported  worst seed  target  messages  seconds")
     mechanisms, cases = given.mechanism or MECHANISMS, given.case or CASES
     met = []
     if "resampling" in mechanisms:

@@ -55,6 +55,8 @@ def has_class(labels: pd.Series, name: str, classes: list[str]) -> pd.Series:
     """Returns which labels of `noisy.csv` are this class. They are the classes if one is a number, else indices."""
     numbers = pd.to_numeric(pd.Series(classes, index=classes), errors="coerce")
     is_number = np.isfinite(numbers)
+    if sorted(map(str.lower, classes)) == ["false", "true"]:
+        return labels == str(int(name.lower() == "true"))
     if not is_number.any():
         return labels == str(classes.index(name))
     written = pd.to_numeric(labels, errors="coerce")

@@ -2,6 +2,7 @@
 
 Everywhere else, a label is an index into the classes. But whoever opens this file takes a 1 for the class 1, so if any
 class is a number, all are written as themselves. Otherwise they keep their index, so that the file has only numbers.
+False and True equal 0 and 1 in most programs, so they get these in either order.
 """
 
 import re
@@ -28,6 +29,8 @@ def whole_numbers(classes: Sequence[str]) -> list[int] | None:
 
 def cells_of(classes: Sequence[str]) -> list[str]:
     """Returns the text that stands for each class. No two are equal, and none is a formula."""
+    if sorted(truths := [name.lower() for name in classes]) == ["false", "true"]:
+        return [str(int(truth == "true")) for truth in truths]
     if not has_number(classes):
         return list(map(str, range(len(classes))))
     if numbers := whole_numbers(classes):

@@ -85,7 +85,8 @@ def _columns(noisy: NoisyReports, classes: Sequence[str], reading: TableReading 
     elif label_cells.has_number(classes):
         yield "label", f"the class itself: {_listed([_quoted(cell) for cell in label_cells.cells_of(classes)])}"
     else:
-        meanings = [f"{number} = {_quoted(name)}" for number, name in enumerate(classes)]
+        numbered = sorted(zip(map(int, label_cells.cells_of(classes)), classes, strict=True))
+        meanings = [f"{number} = {_quoted(name)}" for number, name in numbered]
         rest = "" if reading is None else ', under "classes" in columns.json'
         yield "label", _listed(meanings, rest=rest)
     yield "cluster", f"the row's cluster, one of {len(set(noisy.clusters.tolist())):,} groups of people; not a feature"

@@ -77,13 +77,11 @@ def test_two_restarts_after_each_kind_of_write_cost_no_report(round_name, first,
         assert faults_after(round_name, first, second, moment) == {}
 
 
-@pytest.mark.medium
 def test_peers_that_store_nothing_in_a_repeated_exchange_lose_reports(monkeypatch):
     monkeypatch.setattr(CuriousLearnerRule, "_claims_more", PoolRule._claims_more)
     assert faults_after_a_restart_before_the_calls("curious")
 
 
-@pytest.mark.medium
 def test_a_learner_that_takes_a_member_that_is_behind_for_ready_loses_reports(monkeypatch):
     monkeypatch.setattr(ready_pool.ReadyPool, "_is_final", lambda _pool, _reach: True)
     assert faults_after_a_restart_before_the_calls("curious")

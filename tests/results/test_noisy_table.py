@@ -23,6 +23,8 @@ from p2p_labeldp.results.statement import verify
         (("1.0", "0.0"), "1 0"),
         (("+1", "-1"), "1 -1"),
         (("yes", "no"), "0 1"),
+        (("True", "False"), "1 0"),
+        (("FALSE", "TRUE"), "0 1"),
         (("1", "0", "(other)"), "1 0 (other)"),
         (("2.5", "1"), "2.5 1"),
         (("-0.5", "1e3"), "-0.5 1e3"),

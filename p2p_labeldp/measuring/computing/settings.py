@@ -41,11 +41,7 @@ _ATTACKED_LABELS = 128 * TRIALS  # the same for a user's class with ``sample``
 _JOINING_VERSIONS = ("0.15.0", "0.16.0", "0.17.0", __version__)  # earlier ones told rows apart by mere rounding errors
 _DIVIDING_VERSIONS = ("0.14.0", *_JOINING_VERSIONS)  # earlier ones left equal rows in one cluster, whatever its size
 _SAME_AUDITS = ("0.11.0", "0.12.0", "0.13.0", *_DIVIDING_VERSIONS)
-_LEARNING_VERSIONS = (
-    "0.16.0",
-    "0.17.0",
-    __version__,
-)  # earlier ones attacked a user's mechanism as if it were resampling
+_LEARNING_VERSIONS = ("0.16.0", "0.17.0", __version__)  # earlier ones attacked any mechanism as if it were resampling
 _LEAST_TRIALS = 20_000  # a fault that affects only a few rounds needs rounds, however many labels they have
 
 

@@ -8,7 +8,7 @@
     sent_limits.py        tells the learner beforehand which flip probabilities the peer accepts
 
 ``limits`` is the one list of the limits that an owner can set. ``limit_declaration`` says what an entry of that list
-consists of, and ``offers`` what its checks know of a round. ``default_limits`` has those of an owner who sets none, and
+consists of, and ``offers`` what its checks know of a round. ``default_limits`` has those of an owner who sets none.
 Their refusals name the limits that a round needs, with ``user_io.objections``.
 
 ``update_ledger`` serves another mechanism: it keeps the budget of private updates.
