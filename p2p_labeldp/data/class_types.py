@@ -9,8 +9,6 @@ import math
 import re
 from collections.abc import Iterable, Sequence
 
-import numpy as np
-
 ClassValue = bool | int | float | str
 
 INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
@@ -35,8 +33,7 @@ def storable(values: Iterable[object], names: Sequence[str]) -> tuple[ClassValue
     Their ``names`` take their place if one has another type, such as a date, or if two are equal. A real round can
     have both "1" and "01", for example.
     """
-    plain = [value.item() if isinstance(value, np.number | np.bool_ | np.str_) else value for value in values]
-    kept = tuple(value for value in plain if isinstance(value, ClassValue) and _is_plain(value))
+    kept = tuple(value for value in values if isinstance(value, ClassValue) and _is_plain(value))
     return kept if len(set(kept)) == len(names) else tuple(names)
 
 

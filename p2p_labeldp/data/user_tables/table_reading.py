@@ -101,7 +101,8 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
 
     def with_values(self, values: Iterable[object]) -> TableReading:
         """Returns the reading with these ``class_values``, which are in the order of ``classes``."""
-        return msgspec.structs.replace(self, class_values=class_types.storable(values, self.classes))
+        plain = (value.item() if isinstance(value, np.number | np.bool_ | np.str_) else value for value in values)
+        return msgspec.structs.replace(self, class_values=class_types.storable(plain, self.classes))
 
     def with_classes_in(self, order: Sequence[int]) -> TableReading:
         """Returns the reading with its classes in another order, which is given by their present indices."""

@@ -39,7 +39,9 @@ def told(directory, ids, classes):
     files = {path.name: path.read_bytes() for path in directory.iterdir()}
     assert {*files, "origins.json"} - set(MODEL) == {*NAMELESS, "evidence.json", "facts.jsonl"}  # a Config has none
     if "columns.json" in files:  # it lists all classes, which are public
-        files["columns.json"] = json.dumps(json.loads(files["columns.json"]) | {"classes": []}).encode()
+        reading = json.loads(files["columns.json"])
+        assert list(map(str, reading.pop("class_values"))) == reading.pop("classes")
+        files["columns.json"] = json.dumps(reading).encode()
     files["report.html"] = REPEATED_SHARE.sub(b"", files["report.html"], count=1)
     for name in classes:  # the page says once which number stands for each class
         files["README.txt"] = files["README.txt"].replace(f"= '{name}'".encode(), b"", 1)
