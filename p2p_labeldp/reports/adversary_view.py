@@ -46,7 +46,7 @@ from p2p_labeldp import events
 from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Name, members_in
-from p2p_labeldp.results import label_cells
+from p2p_labeldp.results.report_rows import agree_but_for_names
 
 LEARNER: Name = "learner"
 PARTIES = "learner, mates:NAME,NAME (members by number or id), observer, or several of them joined by +"
@@ -104,7 +104,7 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
             rows = list(csv.reader(file))[1:]
         accepted = sorted((one for one in recorded if isinstance(one, events.Accepted)), key=lambda one: one.peer)
         written = [(int(row[-2]), row[-1]) for row in rows]
-        same = label_cells.agree_but_for_names(written, [(event.cluster, event.label) for event in accepted])
+        same = agree_but_for_names(written, [(event.cluster, event.label) for event in accepted])
         features = {event.peer: tuple(map(float, row[:-2])) for event, row in zip(accepted, rows, strict=same)}
     except OSError as exc:
         saved_sweeps.refuse(path, field="RUN")

@@ -17,6 +17,7 @@
 - ``turnout``: who reported or fell silent and why clusters were lost, as far as the learner knows
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
 - ``noisy_table``: ``noisy.csv``, with the labels of ``label_cells``; ``readme``: the page that explains the files
+- ``report_rows``: compares the rows of that table with the accepted reports
 - ``unfinished``: the note by which the directory of a real round says where that round is kept
 - ``run_files``: the names of the files that only some runs have
 - ``peer_table``: ``peers.csv``, which has a row for each peer of a seeded simulation

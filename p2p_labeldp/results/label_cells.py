@@ -6,14 +6,12 @@ False and True equal 0 and 1 in most programs, so they get these in either order
 """
 
 import re
-from collections.abc import Hashable, Sequence
+from collections.abc import Sequence
 
 from p2p_labeldp.data.class_types import NUMBER
 from p2p_labeldp.results.spreadsheet_text import FORMULA, as_text
 
 _WHOLE_NUMBER = re.compile(r"([+-]?[0-9]{1,15})(?:\.0*)?")  # a reader's floats would round a longer one
-
-type ClustersAndLabels = Sequence[tuple[int, Hashable]]
 
 
 def has_number(classes: Sequence[str]) -> bool:
@@ -41,11 +39,3 @@ def cells_of(classes: Sequence[str]) -> list[str]:
 def _looks_escaped(name: str) -> bool:
     """Returns whether a class could be the cell of another one, which has got an apostrophe before its formula."""
     return name.startswith("'") and name.lstrip("'").startswith(FORMULA)
-
-
-def agree_but_for_names(rows: ClustersAndLabels, reports: ClustersAndLabels) -> bool:
-    """Returns whether the rows of a file are these reports, with some name of its own for each class."""
-    if [cluster for cluster, _ in rows] != [cluster for cluster, _ in reports]:
-        return False
-    pairs = {(name, label) for (_, name), (_, label) in zip(rows, reports, strict=True)}
-    return len(pairs) == len({name for name, _ in pairs}) == len({label for _, label in pairs})

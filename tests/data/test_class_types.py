@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 
 from p2p_labeldp.data import class_types
+from p2p_labeldp.data.user_tables import TableReading
 
 
 @pytest.mark.parametrize("column", ["1 0", "-1 +1", "01 02", "0.5 2", "1e3 .5", "TRUE false", "1 many", "1_0 2", "T F"])
@@ -24,7 +25,8 @@ def test_names_of_equal_or_infinite_numbers_stay_texts(names):
 
 @pytest.mark.parametrize("values", [["10", "2"], [10, 2], [1.0, 0.5], [True, False], [2**70, 1]], ids=repr)
 def test_the_values_of_numpy_become_those_of_python(values):
-    assert repr(class_types.storable(np.array(values), ("a", "b"))) == repr(tuple(values))
+    reading = TableReading(label="y", classes=("a", "b"), columns=())
+    assert repr(reading.with_values(np.array(values)).class_values) == repr(tuple(values))
 
 
 @pytest.mark.parametrize(

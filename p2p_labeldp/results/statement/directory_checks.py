@@ -22,6 +22,7 @@ from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.results import label_cells, masked_rounds, mechanism_guarantees, run_files, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
+from p2p_labeldp.results.report_rows import agree_but_for_names
 from p2p_labeldp.results.result import Result, infer_engine
 from p2p_labeldp.results.statement import content, event_summary, evidence_checks, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
@@ -257,7 +258,7 @@ def _noisy(statement: Statement, kept: Kept) -> Check:
     peers = sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))
     accepted = [kept.facts.accepted[peer] for peer in peers]
     has_lost_classes = kept.lacks_classes and run_files.COLUMNS in statement.model
-    if has_lost_classes and label_cells.agree_but_for_names(kept.reports, accepted):
+    if has_lost_classes and agree_but_for_names(kept.reports, accepted):
         return unchecked("noisy.csv", f"which class each of its labels means needs {run_files.COLUMNS}")
     if accepted != kept.reports:
         return failed("noisy.csv", "has other clusters or labels than the events")

@@ -210,7 +210,7 @@ def test_other_guesses_lead_to_epsilons(curves):
     for function in (compare, simulate):
         with pytest.raises(ConfigurationError, match=r"one number is needed; `compare\(epsilons="):
             function(X, y, epsilon=np.array([0.5, 1]))
-    with pytest.raises(TypeError, match=r"`compare\(epsilons="):
+    with pytest.raises(TypeError, match=r"did you mean epsilon="):  # which then gets the error above
         simulate(X, y, epsilons=[0.5, 1])
     with pytest.raises(AttributeError, match=r"epsilons=\[0.5, 1, 2\]\).plot\(\)"):
         curves.comparisons[0].plot()
