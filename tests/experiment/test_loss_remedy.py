@@ -58,9 +58,9 @@ CASES = {
         NO_PORT | outages(0.67, 60) | {"exchange.mail": 30, "exchange.patience": 240},
         "mail patience",
     ),
-    "ports and short outages": (outages(0.67, 10), "mail"),
+    "ports and short outages": (outages(0.67, 10) | MALICIOUS, "mail"),
     "ports and long outages": (outages(0.67, 600) | MALICIOUS, "mail"),
-    "ports and rarely online": (outages(0.8, 10), "mail patience"),
+    "ports and rarely online": (outages(0.85, 10), "mail patience"),
     "a curious learner was asked for": (outages(0.5, 600) | {"exchange.adversary": "curious"}, "mail adversary"),
     "ample mail, short patience": (
         outages(0.9, 60) | {"exchange.mail": 360, "exchange.patience": 2880},

@@ -5,6 +5,8 @@ from support.rounds.every_restart import SIZE, LabelRound, parameters
 from support.rounds.rules import ADVERSARIES
 from support.rounds.twin_rounds import Absence, Disturbance, TwinRound
 
+from p2p_labeldp import config, experiment
+from p2p_labeldp.engines import virtual
 from p2p_labeldp.protocol.learner.agreement.outlook import Prospect
 from p2p_labeldp.protocol.peer.rules import curious_learner_rule
 from p2p_labeldp.protocol.stored_events import Closed
@@ -72,3 +74,12 @@ def test_peers_that_were_cut_off_during_the_calls_have_the_exchange_repeated(sec
 def test_peers_that_called_themselves_ready_after_an_outage_would_lose_reports(monkeypatch):
     monkeypatch.setattr(curious_learner_rule, "CUT_OFF_SECONDS", float("inf"))
     assert any(map(faults_after_an_outage, OUTAGES))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seconds", [20, 60])
+def test_a_cluster_whose_members_are_cut_off_in_turns_reports(seconds):
+    settings = ["data.peers=20", "clusters.count=1", "clusters.minimum_size=10"]
+    settings += ["conditions.outage_share=0.67", f"conditions.outage_seconds={seconds}"]
+    prepared = experiment.prepare(config.load("breast-cancer", settings), engine="virtual", seed=0)
+    assert len(virtual.play(prepared.study).collected.reports) == 20

@@ -12,7 +12,7 @@ That time is usually the end of the exchange phase, about which the ``reach`` of
     only the sender    it is *behind*: it has missed the time for calls, but takes part in a repeated exchange
     nobody             it was not ready, and the round does not wait for it
 
-While a member is behind and enough members are there for a pool, the learner *repeats the exchange*: it replies
+While a member is behind and enough members for a pool are not gone, the learner *repeats the exchange*: it replies
 ``CallAgain``, and the members say for how long they have been ready since (``ReadyAgain``). A restart begins that time
 anew, so the exchange goes on until it has had a moment without one. The learner does not store these times, because
 the next polls repeat them. None of this depends on who calls whom.
@@ -53,7 +53,9 @@ class ReadyPool(ClusterPool):
         super().__init__(roster, waiting, machine=machine)
         self._behind = 0
         self._not_ready = 0
-        self._polled_at: OrderedDict[int, float] = OrderedDict()  # by place, of those that are there; the latest last
+        self._polled_at: OrderedDict[int, float] = (
+            OrderedDict()
+        )  # by place, of those that are not gone; the latest last
 
         # The repeated exchange, by place
         self._told_at: dict[int, float] = {}  # when each has last got ``CallAgain``
@@ -109,7 +111,7 @@ class ReadyPool(ClusterPool):
     def _note_presence(self, place: int, now: float, *, pause: float) -> None:
         self._polled_at[place] = now
         self._polled_at.move_to_end(place)
-        while next(iter(self._polled_at.values())) < now - waiting.SLOW_SECONDS - pause:
+        while next(iter(self._polled_at.values())) < now - waiting.GONE_SECONDS - pause:
             self._polled_at.popitem(last=False)
 
     def _ask_to_call_again(self, place: int, now: float, *, pause: float) -> CallAgain:

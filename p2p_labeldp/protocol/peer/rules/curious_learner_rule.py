@@ -49,9 +49,7 @@ class CuriousLearnerRule(PoolRule):
     _answering_since = math.inf  # from when this process has answered calls
     _has_missed_calls = False
     _first_reply_due: float | None = None  # infinite once the learner has replied to a poll
-    # In a repeated exchange, the peer is ready between these times. Each ``CallAgain`` moves the second one.
-    _ready_from = math.inf
-    _repeats_until = -math.inf
+    _ready_from = math.inf  # in a repeated exchange
 
     # -- steps 1 and 2: select and call ----------------------------------------------------------------------------
 
@@ -100,7 +98,7 @@ class CuriousLearnerRule(PoolRule):
     def _make_poll(self, now: float) -> GetPool:
         self._notice_outage(now)
         reach = pool.bitmap(self._claim_about_exchange_phase(), self._size)
-        if self._ready_from <= now <= self._repeats_until:
+        if now >= self._ready_from:
             return ReadyAgain(self.roster.digest, reach, seconds=now - self._ready_from)
         return GetPool(self.roster.digest, reach)
 
@@ -128,18 +126,19 @@ class CuriousLearnerRule(PoolRule):
         if self._accepted_pool is not None:
             self._on_cleared(self._accepted_pool, now)
         elif isinstance(reply, CallAgain):
-            self._repeat_exchange(reply, now)
+            self._repeat_exchange(now)
         else:
             self._ready_from = math.inf
-            self._repeats_until = -math.inf
 
-    def _repeat_exchange(self, reply: CallAgain, now: float) -> None:
-        """Ends the backoff of calls and polls. After a gap, in which the peer may have been cut off, it begins anew."""
-        if now > self._repeats_until:
+    def _repeat_exchange(self, now: float) -> None:
+        """Ends the backoff of calls and polls.
+
+        An outage does not begin the time anew, because peers that are often cut off would never be ready together.
+        """
+        if self._ready_from == math.inf:
             time_for_any_call = self._schedule.deadlines.exchange - self._schedule.able_until
             self._ready_from = now + min(time_for_any_call, MAX_REPEAT_SECONDS)
             self._peer.set_alarm(Alarm.EXCHANGE, self._ready_from, self._polls.poll_now)
-        self._repeats_until = now + reply.pause + waiting.LOSS_SECONDS
         self.calls.note_progress(now)
         self._polls.note_progress(now)
 
