@@ -36,15 +36,20 @@ class Stopwatch:
         self._slept_before = max(_read_seconds_asleep(), _read_seconds_asleep())
         self._slept = 0.0
 
-    def seconds(self) -> float:
-        """Returns the seconds so far. They never decrease."""
+    def slept(self) -> float:
+        """Returns the seconds for which the computer has slept so far. They change only with a sleep."""
         if (slept := _read_seconds_asleep() - self._slept_before) > self._slept + _MIN_SLEEP_SECONDS:
             self._slept = slept
+        return self._slept
+
+    def seconds(self) -> float:
+        """Returns the seconds so far. They never decrease."""
+        slept = self.slept()
         by_loop = self._loop.time() - self._began_by_loop
-        if not self._slept:
+        if not slept:
             return by_loop
         behind = _read_clock_with_sleep() - self._began - by_loop
-        return by_loop + min(max(behind, 0.0), self._slept)
+        return by_loop + min(max(behind, 0.0), slept)
 
 
 def _read_clock_with_sleep() -> float:
