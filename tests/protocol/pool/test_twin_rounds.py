@@ -27,7 +27,8 @@ ROUNDS = {  # each with a time that is a little after its undisturbed end
 def views_differ(round_name, disturbance):
     terms, _ = ROUNDS[round_name]
     first, *others = (TwinRound(terms, disturbance, **secrets).play().view for secrets in SECRETS)
-    assert first  # otherwise there would be nothing to compare
+    # Only a learner that is away for a whole round sees nothing. Its twins must then see nothing either.
+    assert first or any(absence.party is None for absence in disturbance.absences)
     return any(view != first for view in others)
 
 
