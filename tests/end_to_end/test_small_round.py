@@ -27,6 +27,7 @@ from p2p_labeldp.runtime.sockets.http import signing
 
 ANY_PORT = "127.0.0.1:0"
 STRANGER = Keys(bytes(32))
+NEVER_FLIPS, ALWAYS_FLIPS = 2**64 - 1, 0
 
 # The small parties use aiohttp's own runner, and not ``runtime.sockets.listening.close_server``. So asyncio drops a
 # connection that arrives just as a party ends.
@@ -34,7 +35,6 @@ pytestmark = pytest.mark.filterwarnings(
     "ignore:Exception ignored while calling deallocator <function _SelectorTransport"
     ":pytest.PytestUnraisableExceptionWarning"
 )
-NEVER_FLIPS, ALWAYS_FLIPS = 2**64 - 1, 0
 
 
 class FixedFlip(random.SystemRandom):

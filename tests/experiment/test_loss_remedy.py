@@ -58,7 +58,7 @@ CASES = {
         NO_PORT | outages(0.67, 60) | {"exchange.mail": 30, "exchange.patience": 240},
         "mail patience",
     ),
-    "ports and short outages": (outages(0.67, 200), "mail"),
+    "ports and outages of minutes": (outages(0.67, 200), "mail"),
     "ports and long outages": (outages(0.67, 600) | MALICIOUS, "mail"),
     "ports and rarely online": (outages(0.85, 10), "mail patience"),
     "a curious learner was asked for": (outages(0.5, 600) | {"exchange.adversary": "curious"}, "mail adversary"),

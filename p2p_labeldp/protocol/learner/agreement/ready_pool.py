@@ -12,10 +12,10 @@ That time is usually the end of the exchange phase, about which the ``reach`` of
     only the sender    it is *behind*: it has missed the time for calls, but takes part in a repeated exchange
     nobody             it was not ready, and the round does not wait for it
 
-While a member is behind and enough members for a pool are not gone, the learner *repeats the exchange*: it replies
-``CallAgain``, and the members say for how long they have been ready since (``ReadyAgain``). A restart begins that time
-anew, so the exchange goes on until it has had a moment without one. The learner does not store these times, because
-the next polls repeat them. None of this depends on who calls whom.
+While a member is behind, the learner *repeats the exchange*, unless so many members are gone that the rest could not
+form a pool. It replies ``CallAgain``, and the members say for how long they have been ready since (``ReadyAgain``). A
+restart begins that time anew, so the exchange goes on until it has had a moment without one. The learner does not store
+these times, because the next polls repeat them. None of this depends on who calls whom.
 """
 
 import math
@@ -53,9 +53,8 @@ class ReadyPool(ClusterPool):
         super().__init__(roster, waiting, machine=machine)
         self._behind = 0
         self._not_ready = 0
-        self._polled_at: OrderedDict[int, float] = (
-            OrderedDict()
-        )  # by place, of those that are not gone; the latest last
+        # When each member that is not gone has last polled, by place. The latest comes last.
+        self._polled_at: OrderedDict[int, float] = OrderedDict()
 
         # The repeated exchange, by place
         self._told_at: dict[int, float] = {}  # when each has last got ``CallAgain``
