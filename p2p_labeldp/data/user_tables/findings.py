@@ -50,13 +50,15 @@ class Finding:
         saved: The sentence for files, if ``text`` has a line number or quotes a cell. In a table that is sorted by its
             label, both can reveal labels.
         kind: What was found, such as ``gaps`` or ``several units``. It stays when the sentence is reworded.
-        wordings: The words of ``text`` and ``saved`` for readers who have no options. They are filled in.
+        wordings: The words of its sentences for readers who have no options. They are filled in.
         can_be_kept: Whether the column is left out for its many values, and ``--keep`` may well give a better model.
         stops_release: Whether it is a question only before a private release. Otherwise it is shown as a note.
         offers_keep: Whether the sentence offers to keep its column, or the columns of its ``answer``.
         says_identifier: Whether the sentence says that the column identifies people, or may do so.
         has_advice: Whether the sentence says how the table can be changed, so that its column is used.
         why_left_out: For the kind ``left out``, the column and the reason, in the words for Python.
+        logged: The sentence for a pipe, a warning or an exception, which can all end in a log. It names the columns,
+            the kind of question and the way out, but no label, line or count.
     """
 
     text: str
@@ -74,9 +76,10 @@ class Finding:
     says_identifier: bool = False
     has_advice: bool = False
     why_left_out: str = ""
+    logged: str = ""
 
     def __post_init__(self) -> None:
-        texts = {name: worded(getattr(self, name), self.wordings) for name in ("text", "saved")}
+        texts = {name: worded(getattr(self, name), self.wordings) for name in ("text", "saved", "logged")}
         object.__setattr__(self, "wordings", wordings_of(texts.values()))
         for name, text in texts.items():
             object.__setattr__(self, name, str(text))
