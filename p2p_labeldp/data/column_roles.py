@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from p2p_labeldp.user_io.wording import shortened
+from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.wording import in_quotes
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import TableReading
@@ -69,7 +70,7 @@ def line(roles: ColumnRoles, way_to_all: str | None, *, unless_cut: str = "") ->
 
 def listed(names: Sequence[str]) -> str:
     """Joins names by commas. A name that is more than one word is quoted, so that it cannot pass for several."""
-    return ", ".join(name if re.fullmatch(r"[\w.-]+", name) else repr(name) for name in names)
+    return ", ".join(name if re.fullmatch(r"[\w.-]+", name) else in_quotes(name) for name in names)
 
 
 def _beginning(names: Sequence[str], width: int) -> str:
@@ -77,7 +78,7 @@ def _beginning(names: Sequence[str], width: int) -> str:
     if len(listed(names)) <= width:
         return listed(names)
     room = width // 2
-    first = [shortened(names[0], room)]
+    first = short_forms(names, room)[:1]
     for name in names[1:]:
         if len(listed([*first, name])) > room:
             break

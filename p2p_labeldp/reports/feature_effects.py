@@ -9,7 +9,7 @@ from p2p_labeldp.reports.terminal.layout import Part, TextTable
 from p2p_labeldp.results import separation
 from p2p_labeldp.results.effects import Effects, FeatureEffect
 from p2p_labeldp.results.result import Result
-from p2p_labeldp.user_io.long_names import told_apart
+from p2p_labeldp.user_io.long_names import short_forms
 from p2p_labeldp.user_io.wording import counted, printable, shortened
 
 _REMEDY = "To see such an effect, a new round needs fewer other columns, or more people and clusters."
@@ -42,7 +42,7 @@ def in_brief(result: Result) -> list[str]:
 def in_full(result: Result) -> list[Part]:
     """Returns what the model can miss, and the odds ratio of each feature, for a terminal."""
     if earlier := separation_table(result):
-        names = told_apart([printable(name) for name, *_ in earlier.rows], _NAME_IN_A_CELL)
+        names = short_forms([printable(name) for name, *_ in earlier.rows], _NAME_IN_A_CELL)
         cells = [(name, *others) for name, (_, *others) in zip(names, earlier.rows, strict=True)]
         return [" ".join([*_about_mixed(result), earlier.meaning]), TextTable(cells, earlier.headings, sides="<><")]
     parts: list[Part] = [*in_brief(result)]
@@ -51,7 +51,7 @@ def in_full(result: Result) -> list[Part]:
         return parts
     if not stated(effects):
         return [*parts, " ".join(_without_numbers(effects))]
-    names = told_apart([printable(one.feature) for one in effects.features], _FEATURE_IN_A_CELL)
+    names = short_forms([printable(one.feature) for one in effects.features], _FEATURE_IN_A_CELL)
     rows = [
         (name, shortened(comparison(one), _COMPARISON_IN_A_CELL), in_words(one))
         for name, one in zip(names, effects.features, strict=True)

@@ -21,7 +21,7 @@ from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result, ViewResult, with_codes
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.remedies import Wording
-from p2p_labeldp.user_io.wording import listed_ids
+from p2p_labeldp.user_io.wording import in_quotes, listed_ids
 
 METHODS = {
     "exact": "exact",
@@ -259,7 +259,8 @@ def _held_out_score(result: Result) -> str:
     right = f"gets {about}{100 * accuracy.private:.0f} of 100 labels right"
     if verdict is None:
         return right
-    return f"{right}, where always predicting {verdict.commonest!r} gets {about}{100 * verdict.constant_accuracy:.0f}"
+    constant = f"always predicting {in_quotes(verdict.commonest)}"
+    return f"{right}, where {constant} gets {about}{100 * verdict.constant_accuracy:.0f}"
 
 
 def seeded(seed: int | None, data: str) -> PrivacyClaim:

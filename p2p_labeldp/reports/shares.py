@@ -13,7 +13,7 @@ from p2p_labeldp.reports.terminal.layout import Bullets, Part, TextTable
 from p2p_labeldp.results.class_shares import ClassShare
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.turnout import count_stranded
-from p2p_labeldp.user_io.wording import counted, printable
+from p2p_labeldp.user_io.wording import counted, in_quotes, printable
 
 _LINE = 71  # characters beside the title of a section, in a terminal of 80 columns
 _NARROW = 0.05  # a shorter interval gets a decimal place
@@ -112,7 +112,7 @@ def _widening(result: Result) -> float:
 
 def _of_class(estimate: ClassShare) -> str:
     share, interval = _percentages(estimate)
-    return f"share of {estimate.label!r}: {share} ({interval} with 95 % confidence)"
+    return f"share of {in_quotes(estimate.label)}: {share} ({interval} with 95 % confidence)"
 
 
 def _percentages(estimate: ClassShare) -> tuple[str, str]:
@@ -138,7 +138,7 @@ def _of_largest_classes(shares: list[ClassShare], widening: float) -> str:
 def _of_first_classes(shares: list[ClassShare], count: int, widening: float) -> str:
     """States some shares with one margin, which holds each of their widened intervals around the rounded share."""
     named = shares[:count]
-    items = [f"{one.label!r} {round(100 * one.share)} %" for one in named]
+    items = [f"{in_quotes(one.label)} {round(100 * one.share)} %" for one in named]
     if count < len(shares):
         items.append(f"{len(shares) - count} more")
     margin = max(abs(100 * end - round(100 * one.share)) for one in named for end in _widened(one, widening))

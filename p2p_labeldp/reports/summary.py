@@ -11,7 +11,7 @@ from p2p_labeldp.results.result import Result, has_one_resampled_roster, infer_e
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.user_io.remedies import Reader, Wording
-from p2p_labeldp.user_io.wording import measured_time
+from p2p_labeldp.user_io.wording import in_quotes, measured_time
 
 
 def is_simulated(result: Result) -> bool:
@@ -128,8 +128,8 @@ def flagged(verdict: Verdict, case: str) -> tuple[str, str]:
     false_alarms = others.rows - others.found
     about = "about " if verdict.has_noise else ""
     return (
-        f"{about}{cases.found} of {cases.rows} {cases.label!r}",
-        f"{about}{false_alarms} of {others.rows} {others.label!r}",
+        f"{about}{cases.found} of {cases.rows} {in_quotes(cases.label)}",
+        f"{about}{false_alarms} of {others.rows} {in_quotes(others.label)}",
     )
 
 

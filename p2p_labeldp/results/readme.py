@@ -131,9 +131,10 @@ def _privacy(result: Result) -> Iterator[str]:
             "Against someone who gets only these files, each label has differential privacy with"
             f" {_unbroken(f'epsilon = {places_up(proved.epsilon)}')} and"
             f" {_unbroken(f'delta = {digits_up(proved.delta)}')}. So if one person had another label, any content of"
-            f" the files would be at most exp(epsilon) times as probable, plus delta.{of_tests} This does not protect"
-            " the features, what they tell about a label, or who took part. A person with several rows, or in several"
-            " runs, is protected less. Whoever took part in the round or prepared its table knows more than the files."
+            f" the files would be at most exp(epsilon) times as probable, plus delta.{of_tests} Outside epsilon are"
+            " the features, what they tell about a label, who took part, the names of the classes, and that the table"
+            " has passed the program's checks. A person with several rows, or in several runs, is protected less."
+            " Whoever took part in the round or prepared its table knows more than the files."
         )
         if is_outside_proof:
             yield "The smaller epsilon in result.json is not proved, because calls between members could fail."

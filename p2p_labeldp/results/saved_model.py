@@ -36,6 +36,7 @@ from p2p_labeldp.learning.class_calibration import ClassCalibration, scores_of_s
 from p2p_labeldp.learning.terms import Terms
 from p2p_labeldp.results.result import NoisyReports, from_json
 from p2p_labeldp.results.run_files import COLUMNS, MAX_MODEL_BYTES, MODEL
+from p2p_labeldp.user_io.wording import in_quotes
 
 VERSION = 2
 """Format version of both files.
@@ -95,8 +96,8 @@ class SavedModel:
         percent = f"{100 * float(f'{calibration.threshold:.2g}'):g} %"
         case = self.reading.classes[calibration.naming_the_event(self.reading.classes).case]
         if is_absence(case):
-            return f"{case!r} is predicted above a probability of {percent}; scores are probabilities"
-        return f"{case!r} is predicted above a risk of {percent}; scores are risks"
+            return f"{in_quotes(case)} is predicted above a probability of {percent}; scores are probabilities"
+        return f"{in_quotes(case)} is predicted above a risk of {percent}; scores are risks"
 
     def convert(self, rows: Rows, *, decimal: str | None = None) -> NewRows:
         """Converts new rows to the features of this model. ``decimal`` is their decimal sign, if it is known."""

@@ -10,7 +10,7 @@ The variances of a column's categories are added up, so each counts about as muc
 every rare category, and a figure for each would bury the columns that matter.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -18,7 +18,8 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.clustering import Floats
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, NumberColumn
-from p2p_labeldp.user_io.wording import shortened
+from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.wording import in_quotes
 
 MIXED_BELOW = 0.4
 """Separation below which a column is called mixed. It was chosen with ``benchmarks/mixed_features.py rule``."""
@@ -78,11 +79,13 @@ def mixed(separation: Mapping[str, float]) -> list[str]:
     return [name for name, share in separation.items() if share < MIXED_BELOW]
 
 
-def listed(names: Sequence[str], width: int) -> str:
-    """Quotes as many names as fit into ``width`` characters, but at least one, and counts the others."""
+def listed(names: Sequence[str], width: int, among: Iterable[str] = ()) -> str:
+    """Quotes as many names as fit into ``width`` characters, but at least one, and counts the others.
+
+    A shortened name can still be told from the other names, and from those ``among`` which they were chosen.
+    """
     parts: list[str] = []
-    for name in names:
-        quoted = repr(shortened(name, width - 2))
+    for quoted in map(in_quotes, short_forms([*names, *among], width - 2)[: len(names)]):
         if parts and len(", ".join([*parts, quoted])) > width:
             parts.append(f"{len(names) - len(parts):,} more")
             break

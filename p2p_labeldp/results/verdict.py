@@ -19,6 +19,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.results.held_out_counts import HeldOutCounts, Integers
 from p2p_labeldp.results.risk_figures import RiskFigures, auc_noise, share_interval, squared_margin
 from p2p_labeldp.user_io.remedies import Reader, Wording, plain_words
+from p2p_labeldp.user_io.wording import in_quotes
 
 SMALL_SKILL = 0.2
 """Skill below which a model is hardly useful. Skill is balanced accuracy, scaled from 0 (guessing) to 1 (perfect)."""
@@ -137,12 +138,12 @@ def verdict_of(
     commonest = int(rows.argmax())
     baseline = int(rows[commonest])
     skill, margin = _skill(rows, correct, counts.class_variance)
-    other = f"always predicting {names[commonest]!r}"
+    other = f"always predicting {in_quotes(names[commonest])}"
     about = "" if counts.is_exact else "about "
     compared = f"{about}{hits} of {total} {source} are right; {other} gets {about}{baseline}"
     # Noise can hide the hits of a class. Then it is only certain that a class which is never predicted has none.
     has_no_hit = (correct if counts.is_exact else guesses) == 0
-    missed = [repr(names[i]) for i in np.flatnonzero((rows > 0) & has_no_hit)]
+    missed = [in_quotes(names[i]) for i in np.flatnonzero((rows > 0) & has_no_hit)]
     if missed:
         compared += f"; the model finds no row of {', '.join(missed)}"
     like_guessing = skill <= margin if risk is None else risk.auc.low <= 0.5
@@ -254,7 +255,8 @@ def _by_ranking(
     """
     auc = risk.auc
     other = names[1 - names.index(risk.case)]
-    reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"
+    ranks = f"a row with {in_quotes(risk.case)} ranks above a row with {in_quotes(other)}"
+    reason = f"{ranks} in {100 * auc.value:.0f} of 100 pairs"
     if auc.value < USEFUL_AUC:
         return Usefulness.HARDLY, reason
     if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * math.sqrt(_shuffled_error(rows) ** 2 + noise):

@@ -7,20 +7,40 @@ their middle. So a name keeps its beginning, and each *fork*: a place at which i
     Which of these ha...[Tram]
 """
 
+import re
 import unicodedata
 from bisect import bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+
+from p2p_labeldp.user_io.wording import printable
 
 ELLIPSIS = "..."
 _SHOWN_AFTER_FORK = 8  # characters; with fewer, the beginning alone says too little about a name
+_BETWEEN_WORDS = re.compile(r"\.{2,}|(?<!\d)\.|\.(?!\d)")
 
 
-def told_apart(names: Sequence[str], width: int) -> list[str]:
-    """Returns each name in at most ``width`` columns of a terminal. Different names stay different.
+def short_forms(names: Iterable[str], width: int, *, stops_as_spaces: bool = True) -> list[str]:
+    """Returns each name as one printable line of at most ``width`` columns. Different names stay different.
 
-    If there is no room for all that tells a name from the others, it ends with its number in the list.
+    Give all the names with which one could be confused, even if only some are shown. If there is no room for all that
+    tells a name from the others, it ends with its number in the list.
+
+    R writes full stops for the spaces of a name, and nobody could tell them from the dots that stand for its middle. So
+    such a name gets spaces if it loses its middle, unless ``stops_as_spaces`` is off, as it should be for paths.
     """
+    names = [printable(name, hidden=" ") for name in names]
+    shown = _told_apart(names, width)
+    if not stops_as_spaces:
+        return shown
+    in_words = [
+        _BETWEEN_WORDS.sub(" ", name).strip() if " " not in name and form != name and ELLIPSIS in form[:-4] else name
+        for name, form in zip(names, shown, strict=True)
+    ]
+    return _told_apart(in_words, width) if in_words != names and len(set(in_words)) == len(set(names)) else shown
+
+
+def _told_apart(names: Sequence[str], width: int) -> list[str]:
     if all(_width_of(name) <= width for name in names):
         return list(names)
     shown = {name: _shortened(name, forks, width) for name, forks in _forks_of(names).items()}

@@ -87,10 +87,21 @@ def printable(line: str, *, hidden: str = "?") -> str:
     return "".join(map(shown, range(len(line)), line, strict=True))
 
 
-def shortened(name: str, most: int) -> str:
-    """Returns a user's name for something as one printable line of at most ``most`` characters."""
-    line = printable(name)
+def shortened(text: str, most: int) -> str:
+    """Cuts a text that stands alone, such as a file's name or one cell, to a printable line of ``most`` characters.
+
+    The name of a column, category or class has neighbours, so it needs ``long_names.short_forms`` instead.
+    """
+    line = printable(text, hidden=" ")
     return line if len(line) <= most else f"{line[: most - 3]}..."
+
+
+def in_quotes(name: str) -> str:
+    """Quotes a user's name within a sentence. Unlike ``repr``, it escapes only unprintable characters."""
+    shown = with_joiners("".join(one if one.isprintable() else repr(one)[1:-1] for one in name))
+    if "'" not in name:
+        return f"'{shown}'"
+    return f"\u201c{shown}\u201d" if '"' in name else f'"{shown}"'
 
 
 def with_joiners(sentence: str) -> str:

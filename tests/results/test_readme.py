@@ -83,6 +83,7 @@ def test_the_page_has_the_columns_the_guarantee_and_the_flips_of_its_run():
     assert f"local epsilon is {places_up(view_of(result, 'learner+all')['epsilon'])}," in words
     assert f"here {min(flips):.3g} to {max(flips):.3g}." in words
     assert "ORDINARY FIT IS BIASED" in words
+    assert re.search(r"Outside epsilon are [^.]* the names of the classes, and that the table has passed", words)
 
 
 def test_the_page_has_the_first_odds_ratios_and_stays_one_with_every_part():

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings, strategies
 from rich.cells import cell_len
 
-from p2p_labeldp.user_io.long_names import told_apart
+from p2p_labeldp.user_io.long_names import short_forms
 
 QUESTION = "Which of these have you used in the last year?"
 
@@ -21,7 +21,7 @@ QUESTION = "Which of these have you used in the last year?"
 )
 def test_what_differs_is_shown_with_the_beginning(pattern, parts):
     names = [pattern.format(part) for part in parts]
-    _, *shown = told_apart(["age", *names], 38)
+    _, *shown = short_forms(["age", *names], 38)
     for name, part, short in zip(names, parts, shown, strict=True):
         assert part in short
         assert short.startswith(name[:3])
@@ -30,12 +30,12 @@ def test_what_differs_is_shown_with_the_beginning(pattern, parts):
 
 def test_names_that_differ_in_two_places_show_both():
     names = [f"{QUESTION} [{vehicle}] on a usual working day [Scale {n}]" for vehicle in ("Bus", "Tram") for n in "12"]
-    shown = told_apart(names, 38)
+    shown = short_forms(names, 38)
     assert [("Tram" in one, one[-2]) for one in shown] == [(False, "1"), (False, "2"), (True, "1"), (True, "2")]
 
 
 def test_a_name_that_is_like_no_other_keeps_its_beginning():
-    assert told_apart(["age", QUESTION], 20) == ["age", "Which of these ha..."]
+    assert short_forms(["age", QUESTION], 20) == ["age", "Which of these ha..."]
 
 
 WORDS = strategies.sampled_from(["a", "b", " ", "...", "表", "the same words ", "x" * 20])
@@ -44,7 +44,7 @@ WORDS = strategies.sampled_from(["a", "b", " ", "...", "表", "the same words ",
 @settings(derandomize=True, max_examples=100, deadline=None)
 @given(strategies.lists(strategies.lists(WORDS, max_size=12).map("".join), max_size=20), strategies.integers(12, 40))
 def test_different_names_stay_different_and_fit(names, width):
-    shown = told_apart(names, width)
+    shown = short_forms(names, width)
     assert len(set(shown)) == len(set(names))
     assert all(cell_len(one) <= width for one in shown)
     assert all(one == name for one, name in zip(shown, names, strict=True) if cell_len(name) <= width)

@@ -26,12 +26,15 @@ from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.reports.terminal.layout import TO_COPY
 from p2p_labeldp.runtime.address import Address, format_place, is_loopback
+from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.wording import in_quotes
 
 _SECOND_ROUND = (
     "If your key has answered a different question before, add --label-id with a new name of your own. Never do that"
     " for the same question, because a second answer reveals more."
 )
 _USUAL_PORT = 7801
+_NAME_WIDTH = 60
 _MAX_DESCRIBED_NUMBERS = 4  # more columns of plain numbers share one line, so that the text fits on a screen
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
 """What a POSIX shell, PowerShell or cmd does not take literally between double quotes."""
@@ -142,8 +145,8 @@ def _allowed_values(reading: TableReading) -> Iterator[str]:
     }
     summarised = numbers if len(numbers) > _MAX_DESCRIBED_NUMBERS else set()
     described = [column for column in reading.columns if column.name not in summarised]
-    for column in described:
-        yield f"  {quote(column.name)} is {describe_allowed_values(column)}."
+    for name, column in zip(short_forms((one.name for one in described), _NAME_WIDTH), described, strict=True):
+        yield f"  {in_quotes(name)} is {describe_allowed_values(column)}."
     if summarised:
         which = "Every other feature" if described else "Every feature"
         yield f"  {which} is a number without a unit, or null if unknown. Your peer says if one is unusual."

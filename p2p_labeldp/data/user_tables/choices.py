@@ -11,9 +11,10 @@ from typing import cast
 from p2p_labeldp.data.user_tables.cells import cleaned
 from p2p_labeldp.data.user_tables.columns.spellings import folded
 from p2p_labeldp.data.user_tables.findings import Finding, quoted, table_error
-from p2p_labeldp.data.user_tables.printed_names import short_forms, texts_named
+from p2p_labeldp.data.user_tables.printed_names import texts_named
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io.long_names import short_forms
 from p2p_labeldp.user_io.plain_values import classes_in
 from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import unescaped, without_invisible
@@ -97,7 +98,7 @@ def check_column(name: str, rows: Rows, key: str, *, hint: str = "") -> str:
     close_matches = difflib.get_close_matches(folded_name, names, n=1, cutoff=0.75)
     close_matches += sorted((other for other in names if len(folded_name) > 2 and folded_name in other), key=len)
     guess = f" did you mean {names[close_matches[0]]!r}?" if close_matches else ""
-    listed = ", ".join(short_forms(rows.names[:12], 60)) + (", ..." if len(rows.names) > 12 else "")
+    listed = ", ".join(short_forms(rows.names, 60)[:12]) + (", ..." if len(rows.names) > 12 else "")
     raise ConfigurationError(
         f"no column {name!r};{hint or guess} the columns are {listed}", field=key, code="no column"
     )

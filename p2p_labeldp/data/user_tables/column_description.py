@@ -20,7 +20,8 @@ from p2p_labeldp.data.user_tables.columns.common_values import MAX_CHOICES
 from p2p_labeldp.data.user_tables.columns.list_cells import SEPARATORS
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.user_io.long_names import ELLIPSIS, told_apart
+from p2p_labeldp.user_io.long_names import ELLIPSIS, short_forms
+from p2p_labeldp.user_io.wording import in_quotes
 
 Columns = tuple[ColumnReading, ...]
 
@@ -116,7 +117,7 @@ def quote(text: str) -> str:
 def quote_list(texts: Sequence[str], most: int = _MAX_QUOTED_TEXTS) -> str:
     """Quotes the first of some texts for a message."""
     more = f" and {len(texts) - most:,} more" if len(texts) > most else ""
-    return ", ".join(map(repr, told_apart(texts[:most], _MAX_QUOTED_CHARACTERS))) + more
+    return ", ".join(map(in_quotes, short_forms(texts, _MAX_QUOTED_CHARACTERS)[:most])) + more
 
 
 def describe_allowed_values(column: ColumnReading) -> str:

@@ -12,26 +12,19 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 
 from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
-from p2p_labeldp.user_io.long_names import ELLIPSIS, told_apart
+from p2p_labeldp.user_io import long_names
+from p2p_labeldp.user_io.long_names import ELLIPSIS
 from p2p_labeldp.user_io.wording import printable, straightened, unescaped, without_invisible
 
-_NAME_WIDTH = 38
+LOOK_WIDTH = 38
 """Columns of a terminal that ``look`` gives to a name. Of 80, that leaves 31 to say how it is read."""
 _SHORTEST_CUT = 30  # characters of a name that was cut off; a shorter one has dots of its own, as in "I feel..."
-_BETWEEN_WORDS = re.compile(r"\.{2,}|(?<!\d)\.|\.(?!\d)")
 _CHANGED_ASCII = re.compile(r"[\\`]|--")
 
 
-def short_forms(names: Iterable[str], width: int = _NAME_WIDTH) -> list[str]:
-    """Returns the names for a list, each on one line of at most ``width`` columns, and with what tells them apart."""
-    names = [printable(name, hidden=" ") for name in names]
-    shown = told_apart(names, width)
-    # R writes full stops for spaces. Nobody could tell them from the dots that stand for the middle of such a name.
-    in_words = [
-        _BETWEEN_WORDS.sub(" ", name).strip() if " " not in name and form != name and ELLIPSIS in form[:-4] else name
-        for name, form in zip(names, shown, strict=True)
-    ]
-    return told_apart(in_words, width) if in_words != names and len(set(in_words)) == len(set(names)) else shown
+def short_forms(names: Iterable[str], width: int = LOOK_WIDTH) -> list[str]:
+    """Returns the names as ``look`` prints them."""
+    return long_names.short_forms(names, width)
 
 
 def visible_form(name: str) -> str:
@@ -86,8 +79,8 @@ class PrintedColumns:
     @cached_property
     def _names_of_short_form(self) -> dict[str, set[str]]:
         names: dict[str, set[str]] = {}
-        with_full_stops = told_apart([printable(name, hidden=" ") for name in self._names], _NAME_WIDTH)
-        for forms in (short_forms(self._names), with_full_stops):
+        for stops_as_spaces in (True, False):
+            forms = long_names.short_forms(self._names, LOOK_WIDTH, stops_as_spaces=stops_as_spaces)
             for name, shown in zip(self._names, forms, strict=True):
                 names.setdefault(visible_form(shown), set()).add(name)
         return names

@@ -21,7 +21,8 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     ManyCategoryColumn,
     is_missing,
 )
-from p2p_labeldp.data.user_tables.findings import Finding, short
+from p2p_labeldp.data.user_tables.findings import Finding
+from p2p_labeldp.user_io.long_names import short_forms
 
 KIND = "unnamed values"
 _TIMES_THE_ODDS = 3  # what "far more" means: from 10 % of the rows to 25 %, or from 50 % to 75 %
@@ -100,4 +101,5 @@ def _advice(rules: ManyCategoryColumn | ListColumn, cells: Cells, is_other: _Mas
     if is_missing(commonest):
         return "an empty cell does so, because the training table had none"
     known = rules.choices if isinstance(rules, ListColumn) else rules.categories
-    return f"the commonest is {short(commonest, 40)!r}, whereas known values look like {short(known[0], 40)!r}"
+    unknown, example = short_forms([commonest, known[0]], 40)
+    return f"the commonest is {unknown!r}, whereas known values look like {example!r}"

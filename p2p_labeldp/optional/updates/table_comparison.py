@@ -17,11 +17,12 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     NumberColumn,
     missing_texts,
 )
-from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, short
+from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.optional.updates import table_split
 from p2p_labeldp.optional.updates.table_split import TableSplit
 from p2p_labeldp.results.risk_figures import auc
+from p2p_labeldp.user_io.long_names import short_forms
 
 _MANY = 0.05  # share of the rows above which a mismatch must be settled; a few odd cells are usual
 _MOSTLY = 0.9  # share of empty cells above which a column counts as empty
@@ -137,7 +138,7 @@ def _find_mismatch(
 
 
 def _format_examples(texts: tuple[str, ...] | list[str]) -> str:
-    examples = [repr(short(text, 40)) for text in texts[:_EXAMPLES]]
+    examples = list(map(repr, short_forms(texts[:_EXAMPLES], 40)))
     if len(texts) > _EXAMPLES:
         examples.append("...")
     return ", ".join(examples)

@@ -21,8 +21,8 @@ from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.risk_figures import RiskFigures, share_interval
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.saved_run import Phase, SavedRun
-from p2p_labeldp.user_io.long_names import told_apart
-from p2p_labeldp.user_io.wording import measured_time, printable, unit_for
+from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.wording import in_quotes, measured_time, printable, unit_for
 
 CONFIDENCE = 0.95
 MOST_COLUMNS = 400
@@ -60,8 +60,8 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
 
 def odds_ratios(effects: Effects, *, key: str) -> str:
     """Draws the odds ratio of each feature with its interval. A feature without one has the reason in its place."""
-    names = told_apart([printable(one.feature) for one in effects.features], _NAME_WIDTH)
-    comparisons = told_apart([printable(feature_effects.comparison(one)) for one in effects.features], _NAME_WIDTH)
+    names = short_forms([printable(one.feature) for one in effects.features], _NAME_WIDTH)
+    comparisons = short_forms([printable(feature_effects.comparison(one)) for one in effects.features], _NAME_WIDTH)
     lines = [
         RatioRow(name=name, detail=detail, value=one.odds_ratio, interval=one.interval, text=in_words(one))
         for name, detail, one in zip(names, comparisons, effects.features, strict=True)
@@ -224,7 +224,7 @@ def calibration(risk: RiskFigures, *, key: str) -> str:
     fewest, most_rows = min(group.rows for group in risk.groups), max(group.rows for group in risk.groups)
     sizes = f"about {most_rows:,}" if most_rows <= fewest + 1 else f"{fewest:,} to {most_rows:,}"
     groups = f"groups of {sizes} rows with similar risks" if points[1:] else "all held-out rows"
-    subject = f"Calibration: the share of {risk.case!r} in {groups}"
+    subject = f"Calibration: the share of {in_quotes(risk.case)} in {groups}"
     if len(points) < FEWEST_NUMBERS:
         return markup.part("paragraph", f"{subject} ({description}).")
     bars = [

@@ -11,7 +11,7 @@ from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.remedies import plainly
-from p2p_labeldp.user_io.wording import with_joiners
+from p2p_labeldp.user_io.wording import in_quotes, with_joiners
 
 STYLE = resources.files(__package__).joinpath("templates", "page.css").read_text("utf-8")
 HYPHEN = "\N{NON-BREAKING HYPHEN}"
@@ -51,7 +51,7 @@ _TEMPLATES = jinja2.Environment(
     keep_trailing_newline=True,
 )
 _TEMPLATES.filters.update(epsilon=epsilon, delta=delta, digits_up=digits_up, thousands="{:,}".format)
-_TEMPLATES.filters.update(plainly=plainly, stored=_stored_plainly)
+_TEMPLATES.filters.update(plainly=plainly, stored=_stored_plainly, in_quotes=in_quotes)
 _TEMPLATES.globals.update(scale=epsilon_scale.DESCRIPTION, plainly=plainly)
 
 

@@ -16,7 +16,7 @@ from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
 from p2p_labeldp.user_io.remedies import Reader
-from p2p_labeldp.user_io.wording import counted, printable
+from p2p_labeldp.user_io.wording import counted, in_quotes, printable
 
 SEEDED = "seeded run: these labels are not private"
 UNVERIFIED = "the data set differs from the published one"
@@ -66,7 +66,9 @@ def rated(verdict: Verdict, more: str = "", *, ranking: str = "") -> Marked:
         tone = Tone.WARNING
     is_judged_by_ranking = verdict.risk is not None and verdict.usefulness is not Usefulness.NONE
     if more and is_judged_by_ranking and verdict.interval[0] <= verdict.constant_accuracy:
-        more += f" Always predicting {verdict.commonest!r} gets {verdict.constant_accuracy:.3f}, but ranks nobody."
+        more += (
+            f" Always predicting {in_quotes(verdict.commonest)} gets {verdict.constant_accuracy:.3f}, but ranks nobody."
+        )
     return Marked(tone, f"{rating[0].upper()}{rating[1:]}:", " ".join(filter(None, (reason, ranking, more))))
 
 
@@ -253,7 +255,7 @@ def _classes(verdict: Verdict) -> TextTable:
     rows = []
     for one in verdict.classes:
         baseline = one.rows if one.label == verdict.commonest else 0
-        name = one.label if printable(one.label) == one.label else repr(one.label)
+        name = one.label if printable(one.label) == one.label else in_quotes(one.label)
         rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
     title = "held-out rows, with noise" if verdict.has_noise else "held-out rows"
-    return TextTable(rows, (title, "correct", f"always {verdict.commonest!r}"))
+    return TextTable(rows, (title, "correct", f"always {in_quotes(verdict.commonest)}"))

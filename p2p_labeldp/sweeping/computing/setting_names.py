@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
-from p2p_labeldp.user_io.long_names import told_apart
+from p2p_labeldp.user_io.long_names import short_forms
 from p2p_labeldp.user_io.wording import printable, shortened
 
 _LONGEST_VALUE = 28
@@ -51,7 +51,7 @@ def text_of(value: Any, among: Sequence[Any] = ()) -> str:
     texts = list(dict.fromkeys(map(_in_full, [*among, value])))
     if len(set(map(_end_of, texts))) == len(texts):
         return _end_of(text)
-    return told_apart(texts, _LONGEST_VALUE)[texts.index(text)]
+    return short_forms(texts, _LONGEST_VALUE, stops_as_spaces=False)[texts.index(text)]
 
 
 def _in_full(value: Any) -> str:

@@ -10,10 +10,11 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.data import class_lists, user_tables
 from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.data.user_tables.cells import cleaned
-from p2p_labeldp.data.user_tables.findings import quoted, short
-from p2p_labeldp.data.user_tables.printed_names import PrintedColumns, short_forms
+from p2p_labeldp.data.user_tables.findings import quoted
+from p2p_labeldp.data.user_tables.printed_names import LOOK_WIDTH, PrintedColumns
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.user_io.wording import printable, with_joiners
+from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.wording import printable, shortened, with_joiners
 
 SMOKES = "سیگار می\u200cکشید"
 SCOTLAND = "\U0001f3f4\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f"
@@ -33,7 +34,7 @@ NAMES = [
 ]
 COPIES = {
     "the file": str,
-    "look": lambda name: short(cleaned(name), 60),
+    "look": lambda name: shortened(cleaned(name), 60),
     "a message": lambda name: repr(name)[1:-1],
     "the answer": lambda name: printable(with_joiners(repr(name)))[1:-1],
 }
@@ -90,22 +91,22 @@ def test_invisible_characters_still_tell_two_columns_apart():
 def test_a_name_that_was_cut_off_counts_if_only_one_column_begins_so():
     question = "How many cigarettes do you smoke on a usual day?"
     write(["age", "score", question])
-    assert user_tables.load("t.csv", label=short(question, 30)).reading.label == question
+    assert user_tables.load("t.csv", label=shortened(question, 30)).reading.label == question
     assert user_tables.read("t.csv").find("How many...") is None
     write(["age", question.replace("day", "week"), question])
     with pytest.raises(ConfigurationError, match="no column"):
-        user_tables.load("t.csv", label=short(question, 30))
+        user_tables.load("t.csv", label=shortened(question, 30))
 
 
 @pytest.mark.parametrize("name", SPELLED, ids=ascii)
 def test_the_spelling_of_a_name_is_printed(name):
-    assert (printable(name), short(name, 30), quoted([name])) == (name, name, f"'{name}'")
+    assert (printable(name), shortened(name, 30), quoted([name])) == (name, name, f"'{name}'")
 
 
 @pytest.mark.parametrize("hidden", "\x1b\x07\n\x85\u202e\u202d\u2066\u2067\u200f\u2028\U000e0041")
 def test_control_characters_and_those_that_reorder_a_line_stay_hidden(hidden):
     name = f"سن{hidden}x"
-    assert hidden not in printable(name) + short(name, 30) + quoted([name]) + with_joiners(repr(name))
+    assert hidden not in printable(name) + shortened(name, 30) + quoted([name]) + with_joiners(repr(name))
 
 
 def test_invisible_characters_cannot_fill_a_line():
@@ -126,6 +127,6 @@ def test_a_name_with_full_stops_for_spaces_is_shortened_in_words():
     names = [
         f"How.would.you.rate.the.following...The.overall.quality.of.{what}.in.your.area." for what in ("inns", "spas")
     ]
-    shown = short_forms(names)
+    shown = short_forms(names, LOOK_WIDTH)
     assert [form.replace("...", "").count(".") for form in shown] == [0, 0]
     assert list(map(PrintedColumns(names).find, shown)) == names

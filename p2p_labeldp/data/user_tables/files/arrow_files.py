@@ -13,8 +13,10 @@ from p2p_labeldp.data.user_tables.files import arrow_sizes
 from p2p_labeldp.data.user_tables.files.arrow_sizes import ColumnSize, FileSize
 from p2p_labeldp.data.user_tables.files.file_kinds import MAX_BYTES, Content
 from p2p_labeldp.data.user_tables.files.records import check_size
-from p2p_labeldp.data.user_tables.findings import quoted, short, table_error
+from p2p_labeldp.data.user_tables.findings import quoted, table_error
+from p2p_labeldp.data.user_tables.printed_names import LOOK_WIDTH
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
+from p2p_labeldp.user_io.long_names import short_forms
 from p2p_labeldp.user_io.remedies import Wording
 
 _MOST_ITEMS = 20_000_000  # in all lists of a column: ten for each row of the longest table
@@ -89,7 +91,7 @@ def _reasons_not_to_unpack(
     remedy = "take a part of its rows, or remove columns from the file"
     largest = next((place for place in largest_first if place not in reasons), None)
     if largest is not None and total - sizes[largest] <= MAX_BYTES:
-        name = short(names[largest], 80)
+        name = short_forms(names, LOOK_WIDTH)[largest]
         option = Wording(f"add {quoted(['--leave-out', name])}", python=f"name {name!r} in data.leave_out")
         remedy = f"take a part of its rows, or remove the column {name!r}; for a run, you can " + option
     size_in_words = f"{np.ceil(10 * total / (1 << 30)) / 10:,.1f} GiB"

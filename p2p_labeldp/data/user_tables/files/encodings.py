@@ -4,10 +4,10 @@ import codecs
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
-from p2p_labeldp.data.user_tables.findings import short
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.decoding import SAVE_AS_UTF8, WrongEncoding, means_utf8
 from p2p_labeldp.user_io.remedies import Wording
+from p2p_labeldp.user_io.wording import shortened
 
 ENCODING = "data.encoding"
 
@@ -75,6 +75,6 @@ def require_for(words: Iterable[str], rows: str) -> None:
     if word := next((word for word in words if not word.isascii()), None):
         raise ConfigurationError(
             f"missing; the cells of {rows} are not examined, and in a wrong encoding none would match"
-            f" {short(word, 40)!r}; write " + _option("utf-8") + " if the file is UTF-8, " + _USUAL,
+            f" {shortened(word, 40)!r}; write " + _option("utf-8") + " if the file is UTF-8, " + _USUAL,
             field=ENCODING,
         )
