@@ -3,23 +3,27 @@
 import math
 import re
 from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 from typing import NamedTuple
 
+from rich.cells import cell_len
+
 from p2p_labeldp.reports.terminal.layout import Part, TextTable
-from p2p_labeldp.results import separation
+from p2p_labeldp.results import effect_lists, separation
 from p2p_labeldp.results.effects import Effects, FeatureEffect
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.user_io.long_names import short_forms
-from p2p_labeldp.user_io.wording import counted, printable, shortened
+from p2p_labeldp.user_io.wording import counted, in_quotes
 
 _REMEDY = "To see such an effect, a new round needs fewer other columns, or more people and clusters."
 _FIRST_VERSION = (0, 17)  # with effects
 _NAME_IN_A_CELL = 30  # characters
 _NAMES_IN_BRIEF = 60  # so that the sentence has at most two rows
 _NAMES_ON_A_PAGE = 400
-_NAMES_IN_AN_ANSWER = 120
+_MOST_IN_AN_ANSWER = 4  # names for each direction
 _FEATURE_IN_A_CELL = 26
-_COMPARISON_IN_A_CELL = 20
+_CATEGORY_IN_A_CELL = 18
 
 
 class SeparationTable(NamedTuple):
@@ -31,18 +35,19 @@ class SeparationTable(NamedTuple):
 
 
 def in_brief(result: Result) -> list[str]:
-    """Returns a short sentence that names the mixed columns, if there are any."""
-    names = separation.mixed(result.separation)
+    """Returns a short sentence that names the mixed columns. An odds ratio does show how much its column matters."""
+    estimated = {one.column for one in stated(result.effects)}
+    names = [name for name in separation.mixed(result.separation) if name not in estimated]
     if not names:
         return []
     matter = "matter" if names[1:] else "matters"
-    return [f"The model cannot show how much {separation.listed(names, _NAMES_IN_BRIEF)} {matter}."]
+    return [f"The model cannot show how much {separation.listed(names, _NAMES_IN_BRIEF, result.separation)} {matter}."]
 
 
 def in_full(result: Result) -> list[Part]:
     """Returns what the model can miss, and the odds ratio of each feature, for a terminal."""
     if earlier := separation_table(result):
-        names = short_forms([printable(name) for name, *_ in earlier.rows], _NAME_IN_A_CELL)
+        names = short_forms([name for name, *_ in earlier.rows], _NAME_IN_A_CELL)
         cells = [(name, *others) for name, (_, *others) in zip(names, earlier.rows, strict=True)]
         return [" ".join([*_about_mixed(result), earlier.meaning]), TextTable(cells, earlier.headings, sides="<><")]
     parts: list[Part] = [*in_brief(result)]
@@ -51,12 +56,8 @@ def in_full(result: Result) -> list[Part]:
         return parts
     if not stated(effects):
         return [*parts, " ".join(_without_numbers(effects))]
-    names = short_forms([printable(one.feature) for one in effects.features], _FEATURE_IN_A_CELL)
-    rows = [
-        (name, shortened(comparison(one), _COMPARISON_IN_A_CELL), in_words(one))
-        for name, one in zip(names, effects.features, strict=True)
-    ]
-    return [*parts, meaning(effects), TextTable(rows, ("feature", "", "odds ratio (95 %)"), ends_in_text=True)]
+    table = TextTable(list(_rows(effects)), ("feature", "", "odds ratio (95 %)"), ends_in_text=True)
+    return [*parts, meaning(effects), table]
 
 
 def answer(result: Result) -> list[str]:
@@ -64,23 +65,20 @@ def answer(result: Result) -> list[str]:
     effects = result.effects
     if effects is None:
         return _about_mixed(result)
-    if not (known := stated(effects)):
-        claim, reason = _without_numbers(effects)
-        return [claim, " ".join([reason, *in_brief(result)]).strip()]
-    higher = [one.feature for one in known if one.interval and one.interval[0] > 1]
-    lower = [one.feature for one in known if one.interval and one.interval[1] < 1]
-    directions = [
-        f"{word} with {separation.listed(names, _NAMES_IN_AN_ANSWER)}"
-        for word, names in (("rise", higher), ("fall", lower))
-        if names
-    ]
-    claim = f"The odds of {_quoted(effects)} {', and '.join(directions)}." if directions else "No effect is clear."
-    reasons = ["“Effect of each feature” below has the odds ratios."]
+    if not (known := effect_lists.clearest_first(effects)):
+        return list(_without_numbers(effects))
+    higher = [one for one in known if one.interval and one.interval[0] > 1]
+    lower = [one for one in known if one.interval and one.interval[1] < 1]
+    directions = ", and ".join(
+        f"{word} with {_first_of(chosen, effects)}" for word, chosen in (("rise", higher), ("fall", lower)) if chosen
+    )
+    claim = f"The odds of {in_quotes(effects.label)} {directions}." if directions else "No effect is clear."
+    reasons = []
     if unclear := len(known) - len(higher) - len(lower):
         reasons.append(f"For {counted(unclear, 'feature')}, the interval allows both directions.")
     if unknown := len(effects.features) - len(known):
         reasons.append(f"The round cannot estimate the effect of {counted(unknown, 'feature')}, which may be large.")
-    return [claim, " ".join([*reasons, *in_brief(result)])]
+    return [claim, " ".join(reasons)]
 
 
 def stated(effects: Effects | None) -> list[FeatureEffect]:
@@ -91,17 +89,15 @@ def stated(effects: Effects | None) -> list[FeatureEffect]:
 def meaning(effects: Effects) -> str:
     """Says what the odds ratios are, and what they are not."""
     return (
-        f"An odds ratio is the factor by which the odds of {_quoted(effects)} change with a feature, given all the"
-        " others. These are associations, not causes, and they assume a logistic model. They are estimated from the"
-        " reports, apart from the trained model."
+        f"An odds ratio is the factor by which the odds of {in_quotes(effects.label)} change with a feature, given all"
+        " the others. These are associations, not causes, and they assume a logistic model. They are estimated from"
+        " the reports, apart from the trained model."
     )
 
 
-def comparison(effect: FeatureEffect) -> str:
+def comparison(effect: FeatureEffect, name: effect_lists.EffectName) -> str:
     """Says to which difference an odds ratio belongs, as in ``per 10`` or ``vs female``."""
-    if effect.compared_with is None:
-        return f"per {effect.unit:,.10g}"
-    return f"vs {effect.compared_with.removeprefix(f'{effect.column}=')}"
+    return f"per {effect.unit:,.10g}" if name.compared_with is None else f"vs {name.compared_with}"
 
 
 def in_words(effect: FeatureEffect) -> str:
@@ -131,8 +127,26 @@ def _number(value: float, places: int) -> str:
     return f"{value:,.{max(places - magnitude - (magnitude < 0), 0)}f}"
 
 
-def _quoted(effects: Effects) -> str:
-    return repr(shortened(effects.label, _NAME_IN_A_CELL))
+def _rows(effects: Effects) -> Iterator[tuple[str, str, str]]:
+    """Yields the rows of the terminal's table. A column that leaves no room for its categories stands above them."""
+    names = effect_lists.short_names(effects, column_width=_FEATURE_IN_A_CELL, category_width=_CATEGORY_IN_A_CELL)
+    for column, features in groupby(effects.features, key=lambda one: names[one].column):
+        named = {one: names[one] for one in features}
+        has_own_row = any(name.category and cell_len(str(name)) > _FEATURE_IN_A_CELL for name in named.values())
+        if has_own_row:
+            yield column, "", ""
+        for one, name in named.items():
+            yield f"  = {name.category}" if has_own_row else str(name), comparison(one, name), in_words(one)
+
+
+def _first_of(chosen: Sequence[FeatureEffect], effects: Effects) -> str:
+    """Lists the whole names of the first features, in the order of the table, and counts the others."""
+    named = chosen[:_MOST_IN_AN_ANSWER]
+    parts = [in_quotes(one.feature) for one in effects.features if one in named]
+    if len(named) < len(chosen):
+        parts.append(f"{len(chosen) - len(named)} more")
+    *first, last = parts
+    return f"{', '.join(first)} and {last}" if first else last
 
 
 def _without_numbers(effects: Effects) -> tuple[str, str]:
@@ -149,7 +163,8 @@ def _about_mixed(result: Result) -> list[str]:
     if not names:
         return []
     their = "their" if names[1:] else "its"
+    listed = separation.listed(names, _NAMES_ON_A_PAGE, result.separation)
     return [
-        f"This round cannot rule out a large effect of {separation.listed(names, _NAMES_ON_A_PAGE)}.",
+        f"This round cannot rule out a large effect of {listed}.",
         f"The clusters mix {their} values, so the model understates {their} effect, or even reverses it. {_REMEDY}",
     ]

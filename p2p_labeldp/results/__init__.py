@@ -12,6 +12,7 @@
 - ``class_shares``: the share of each class in one cluster; ``share_intervals``: in several, and from masked counts
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
 - ``effects``: the odds ratio of each feature; ``separation``: how well the clusters separate each column
+- ``effect_lists``: the clearest odds ratios and their short names, for an output without room for all
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
 - ``missing_reports``: why a real learner has no report of a member, and why that shows no selection
 - ``turnout``: who reported or fell silent and why clusters were lost, as far as the learner knows

@@ -13,15 +13,27 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
-from p2p_labeldp.results import adversaries, feature_sums, label_cells, masked_rounds, noisy_table, run_files
+from p2p_labeldp.results import (
+    adversaries,
+    effect_lists,
+    feature_sums,
+    label_cells,
+    masked_rounds,
+    noisy_table,
+    run_files,
+)
 from p2p_labeldp.results.effects import Effects
 from p2p_labeldp.results.result import NoisyReports, Result
 from p2p_labeldp.results.rounding import digits_up, places_up
-from p2p_labeldp.user_io.wording import counted, shortened, with_joiners
+from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.wording import counted, in_quotes
 
 WIDTH = 80
 _NAME_WIDTH = 30
+_CLASS_WIDTH = 44  # two fit into a list
+_PAGE_LINES = 66
 _MOST_EFFECTS = 6
+_FEWEST_EFFECTS = 3
 _LIST_WIDTH = 110
 _RESULT = ("result.json", "the results, and the numbers of each cluster")
 _FILES = {
@@ -56,7 +68,24 @@ def text_of(
     result: Result, noisy: NoisyReports, *, classes: Sequence[str], reading: TableReading | None, files: Collection[str]
 ) -> str:
     """Returns the page for a run with these ``classes``. ``files`` names those that are saved before it."""
-    label = "label" if reading is None or reading.label == "label" else f"label {_quoted(reading.label)}"
+    for most_effects in range(_MOST_EFFECTS, _FEWEST_EFFECTS - 1, -1):  # one with long names takes several lines
+        page = _page(result, noisy, classes, reading, files, most_effects)
+        if page.count("\n") <= _PAGE_LINES:
+            break
+    return page
+
+
+def _page(
+    result: Result,
+    noisy: NoisyReports,
+    classes: Sequence[str],
+    reading: TableReading | None,
+    files: Collection[str],
+    most_effects: int,
+) -> str:
+    label = "label"
+    if reading is not None and reading.label != "label":
+        label += " " + _quoted([reading.label, *(column.name for column in reading.columns)])[reading.label]
     rows = counted(len(noisy.labels), "row", separators=True)
     opening = f"This folder is a run of p2p-labeldp {__version__}."
     if not result.complete:
@@ -71,7 +100,7 @@ def text_of(
             "WHAT YOU CAN LEARN": _paragraphs(_analysis(result, len(noisy.labels), len(classes))),
         }
         if result.effects is not None and result.effects.features:
-            sections["ODDS RATIOS"] = _odds_ratios(result.effects)
+            sections["ODDS RATIOS"] = _odds_ratios(result.effects, classes, most_effects)
     else:
         opening += " Nobody has reported, so noisy.csv has only the names of its columns, and there is no model."
     sections["OTHER FILES"] = _entries([_RESULT, *(entry for entry in _FILES.items() if entry[0] in files)])
@@ -83,21 +112,24 @@ def _columns(noisy: NoisyReports, classes: Sequence[str], reading: TableReading 
     if numbers := label_cells.whole_numbers(classes):
         yield "label", f"the class itself: {_listed([str(number) for number in sorted(numbers)])}"
     elif label_cells.has_number(classes):
-        yield "label", f"the class itself: {_listed([_quoted(cell) for cell in label_cells.cells_of(classes)])}"
+        quoted = _quoted(label_cells.cells_of(classes), _CLASS_WIDTH)
+        yield "label", f"the class itself: {_listed(list(quoted.values()))}"
     else:
         numbered = sorted(zip(map(int, label_cells.cells_of(classes)), classes, strict=True))
-        meanings = [f"{number} = {_quoted(name)}" for number, name in numbered]
+        quoted = _quoted(classes, _CLASS_WIDTH)
+        meanings = [f"{number} = {quoted[name]}" for number, name in numbered]
         rest = "" if reading is None else ', under "classes" in columns.json'
         yield "label", _listed(meanings, rest=rest)
     yield "cluster", f"the row's cluster, one of {len(set(noisy.clusters.tolist())):,} groups of people; not a feature"
     header = noisy_table.feature_names(noisy)
     if reading is None:
-        yield "the others", f"the features, without noise: {_listed([_quoted(name) for name in header])}"
+        yield "the others", f"the features, without noise: {_listed(list(_quoted(header).values()))}"
         return
     columns = reading.columns
     in_header = dict(zip(reading.features, header, strict=True))
     if numeric := [column for column in columns if isinstance(column, NumberColumn)]:
-        names = _listed([_quoted(in_header[column.name]) for column in numeric])
+        quoted = _quoted(header)
+        names = _listed([quoted[in_header[column.name]] for column in numeric])
         is_from_table = any(column.extremes for column in numeric)
         yield "numbers", f"{names}; without noise{', but a gap became the median' if is_from_table else ''}"
     if any(isinstance(column, NumberColumn) and column.marked for column in columns):
@@ -208,29 +240,39 @@ def _noise(result: Result, rows: int, num_classes: int) -> Iterator[str]:
         yield "Members that were hard to reach can count less."
 
 
-def _odds_ratios(effects: Effects) -> str:
-    """Returns the first of the stated effects, and says where all are."""
-    stated = [(one, one.odds_ratio, *one.interval) for one in effects.features if one.odds_ratio and one.interval]
+def _odds_ratios(effects: Effects, classes: Sequence[str], most: int = _MOST_EFFECTS) -> str:
+    """Returns the clearest of the stated effects, and says where all are."""
+    stated = effect_lists.clearest_first(effects)
+    shown = stated[:most]
+    cut = f"; above are the {len(shown)} clearest" if len(shown) < len(stated) else ""
+    more = f"{len(stated) - len(shown)} more" if cut else "all"
     where = (
-        f"This run can estimate {len(stated)} of {counted(len(effects.features), 'odds ratio')}. In result.json,"
-        ' "effects" has each one, or the reason why it is missing. A missing one can still be large.'
+        f"This run can estimate {len(stated)} of {counted(len(effects.features), 'odds ratio')}{cut}."
+        f' "effects" in result.json has {more}, and why any is missing. A missing one can be large.'
     )
     if not stated:
         return _paragraph(where)
+    label = _quoted([*classes, effects.label], _CLASS_WIDTH)[effects.label]
     lines = [
         _paragraph(
-            f"These odds ratios of the class {_quoted(effects.label)}, each given all other features, allow for the"
-            " noise. They are associations in a logistic model, with 95 % intervals."
+            f"These odds ratios of the class {_unbroken(label)}, each given all other features, allow for the noise."
+            " They are associations in a logistic model, with 95 % intervals."
         )
     ]
-    for one, ratio, low, high in stated[:_MOST_EFFECTS]:
-        step = f"per {one.unit:g} more" if one.compared_with is None else f"against {_quoted(one.compared_with)}"
-        lines.append(_paragraph(f"{_quoted(one.feature)} {step}: {ratio:#.3g} ({low:#.3g} to {high:#.3g})", first="  "))
+    names = effect_lists.short_names(effects, column_width=_NAME_WIDTH, category_width=_NAME_WIDTH)
+    for one in shown:
+        other = names[one].compared_with
+        step = f"per {one.unit:g} more" if other is None else f"against {in_quotes(other)}"
+        assert one.interval is not None
+        figures = f"{one.odds_ratio:#.3g} ({one.interval[0]:#.3g} to {one.interval[1]:#.3g})"
+        parts = in_quotes(str(names[one])), f"{step}:", figures
+        lines.append(_paragraph(" ".join(map(_unbroken, parts)), first="  ", further="    "))
     return "\n".join([*lines, _paragraph(where)])
 
 
-def _quoted(name: str) -> str:
-    return with_joiners(repr(shortened(name, _NAME_WIDTH)))
+def _quoted(names: Sequence[str], width: int = _NAME_WIDTH) -> dict[str, str]:
+    """Returns the form in which the page shows each of these names."""
+    return dict(zip(names, map(in_quotes, short_forms(names, width)), strict=True))
 
 
 def _listed(items: Sequence[str], *, rest: str = "") -> str:
@@ -247,8 +289,8 @@ def _unbroken(text: str) -> str:
     return text.replace(" ", "\0")
 
 
-def _paragraph(text: str, *, first: str = "") -> str:
-    lines = textwrap.fill(text, WIDTH, initial_indent=first, subsequent_indent=" " * len(first), break_on_hyphens=False)
+def _paragraph(text: str, *, first: str = "", further: str = "") -> str:
+    lines = textwrap.fill(text, WIDTH, initial_indent=first, subsequent_indent=further, break_on_hyphens=False)
     return lines.replace("\0", " ")
 
 
@@ -257,4 +299,6 @@ def _paragraphs(texts: Iterable[str]) -> str:
 
 
 def _entries(entries: Iterable[tuple[str, str]]) -> str:
-    return "\n".join(_paragraph(meaning, first=name.ljust(_NAME_COLUMN)) for name, meaning in entries)
+    return "\n".join(
+        _paragraph(text, first=name.ljust(_NAME_COLUMN), further=" " * _NAME_COLUMN) for name, text in entries
+    )

@@ -239,12 +239,12 @@ def test_a_table_that_cannot_be_written_does_not_cost_the_answer(capsys, tmp_pat
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
-def test_the_directory_says_what_was_measured_and_report_recognises_it(capsys, tmp_path):
+def test_the_directory_says_what_was_measured_and_other_commands_recognise_it(capsys, tmp_path):
     told(capsys, tmp_path, "--sizes", "8")
     told(capsys, tmp_path, "--sizes", "8,16")
     _, latest, earlier = (tmp_path / "measure-settings.txt").read_text(encoding="utf-8").split("\n\n")
     assert latest.startswith("command    p2p-labeldp measure breast-cancer ")
     assert {"data       breast-cancer", "sizes      8, 16", "fixed      data.peers = 100"} <= set(latest.splitlines())
     assert "sizes      8" in earlier.splitlines()
-    assert main(["report", str(tmp_path)]) == 2
+    assert main(["verify", str(tmp_path)]) == 2
     assert "holds a measurement, and not a saved run; see measure.csv for its results" in capsys.readouterr().err

@@ -142,7 +142,7 @@ def test_the_command_the_function_a_pickle_and_the_page_have_the_same(tmp_path, 
     assert f"<b>age per 10 {stated}" in printed
     assert main(["report", "saved", "--out", "page.html"]) == 0
     page = Path("page.html").read_text(encoding="utf-8")
-    assert f">{stated}</text>" in page
+    assert f">{stated}</td>" in page
     assert "The odds of &#39;1&#39; rise with &#39;&lt;b&gt;age&#39; and &#39;ward=c&#39;." in page
     assert "<b>age" not in page
     assert (page.count("associations"), printed.count("associations")) == (1, 1)

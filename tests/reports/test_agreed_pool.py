@@ -57,7 +57,7 @@ def texts_of(*adversaries):
     file = io.StringIO()
     layout.show(result_table.sections(result, title="", verbose=True), file)
     return [
-        " ".join(text.split()) for text in (file.getvalue(), page.render([kept(result)], [[]]), str(closing_of(result)))
+        " ".join(text.split()) for text in (file.getvalue(), page.render([kept(result)], [""]), str(closing_of(result)))
     ]
 
 

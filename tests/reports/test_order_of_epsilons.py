@@ -125,11 +125,11 @@ def test_a_cluster_with_more_flips_than_its_target_needs_shows_its_local_epsilon
     text = layout.as_text(result_table.sections(result, verbose=True))
     assert ROW.findall(text) == [("0.500", "1.60e-3"), ("0.500", "0")]
     assert "0.500 1.60e-3 0.500" in words_of(text)
-    assert "<td>1.000</td>" not in page.render([kept(result)], [()])
+    assert "<td>1.000</td>" not in page.render([kept(result)], [""])
 
 
 @pytest.mark.slow
 def test_the_page_never_lets_a_weaker_adversary_detect_a_label_more_often():
     views = views_of(("learner", 0.5, 0.06), ("learner+1", 0.6, 0.25), ("learner+all", 1.0, 0.0), ("mates", 0.0, 0.0))
-    text = page.render([kept(changed(views=views))], [()])
+    text = page.render([kept(changed(views=views))], [""])
     assert re.findall(r"correctly says “yes” at most (\d+) times", text) == ["14", "14", "14"]

@@ -60,7 +60,7 @@ def test_the_scale_has_three_steps_and_a_large_delta_is_never_strong(epsilon, de
 @pytest.mark.parametrize("epsilon", [0.5, 2.0, 3.0, 3.1, 4.9, 6.0])
 def test_page_terminal_dashboard_and_warning_agree_on_the_rating(epsilon):
     result, word = resampled(epsilon, local=8.0), epsilon_scale.rating(epsilon)
-    assert f"The protection is {word} against the learner alone" in page.render([kept(result)], [()])
+    assert f"The protection is {word} against the learner alone" in page.render([kept(result)], [""])
     assert f'"1.00e-4"], ["td", {{}}, "{word}"]' in json.dumps(closing_of(result)["summary"])
     assert f"1.00e-4 {word} " in printed(result)
     assert ("large-epsilon" in [one.code for one in result_warnings.due(result)]) == (word == "weak")
@@ -116,7 +116,7 @@ def test_a_guarantee_that_trusts_a_curator_is_not_said_to_hold_against_everyone(
 
 
 def test_limits_of_the_method_are_listed_but_only_warnings_are_highlighted():
-    text = page.render([kept(resampled(seed=0))], [()])
+    text = page.render([kept(resampled(seed=0))], [""])
     assert re.findall(r'<li class="warning" data-code="([\w-]+)"', text) == ["study"]
     assert re.findall(r'<li data-code="([\w-]+)"', text) == ["coalitions", "large-local"]
     assert text.count("What to do:") == 1
@@ -130,7 +130,7 @@ def test_resampling_gets_its_epsilon_at_one_in_n_in_place_of_a_warning():
     assert result_warnings.due(result) == []
     run = kept(result)
     run = dataclasses.replace(run, happened=dataclasses.replace(run.happened, holding={0: 19}))
-    assert re.search(f"At a delta of 1/4,000, .* is at most {places_up(epsilon)},", page.render([run], [()]))
+    assert re.search(f"At a delta of 1/4,000, .* is at most {places_up(epsilon)},", page.render([run], [""]))
 
 
 def test_the_page_names_no_option_of_a_command():
@@ -143,7 +143,7 @@ def test_the_page_names_no_option_of_a_command():
         advice=mechanisms_by_trust(),
     )
     notes = ["'name' may identify a person, and features are public; --leave-out removes it"]
-    text = html.unescape(page.render([kept(resampled(4.0, 8.0, verdict=verdict, notes=notes))], [()]))
+    text = html.unescape(page.render([kept(resampled(4.0, 8.0, verdict=verdict, notes=notes))], [""]))
     assert "'name' may identify a person, and features are public</li>" in text
     assert "the mechanism “masked counts” fits if" in text
     assert re.findall(r"--[a-z]+", text.partition("<main>")[2]) == []
@@ -185,7 +185,7 @@ def test_the_rating_of_the_local_epsilon_comes_with_the_share_of_right_guesses()
     result = resampled(local=2.486)
     guessing = "a guess between two equally likely answers is right at most 93 times in 100"
     assert f"is 2.486. With it, {guessing}." in printed(result, verbose=True)
-    assert guessing in page.render([kept(result)], [()])
+    assert guessing in page.render([kept(result)], [""])
 
 
 COLUMNS = "Epsilon does not limit what the public columns tell about a label"
@@ -214,7 +214,7 @@ BY_AUC = msgspec.structs.replace(BY_HITS, risk=RiskFigures(case="yes", threshold
 )
 def test_the_guarantee_stands_beside_what_the_public_columns_tell(accuracy, verdict, score):
     result = resampled(accuracy=accuracy, verdict=verdict)
-    answer = html.unescape(page.render([kept(result)], [()]))
+    answer = html.unescape(page.render([kept(result)], [""]))
     answer = answer.partition("How private are the labels?")[2].partition("</dd>")[0]
     for text in (answer, printed(result, verbose=True).partition("Privacy")[2]):
         assert COLUMNS in text

@@ -25,4 +25,4 @@ def test_the_terminal_and_the_page_show_the_question_as_text():
     screen = io.StringIO()
     layout.show(result_table.sections(done, title="round", verbose=True), screen)
     assert "The private question was '<b>[red]Cheated?\\x1b[2J'." in screen.getvalue()
-    assert "&lt;b&gt;[red]Cheated?" in page.render([kept(done)], [[]])
+    assert "&lt;b&gt;[red]Cheated?" in page.render([kept(done)], [""])

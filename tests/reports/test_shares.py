@@ -75,7 +75,7 @@ def test_a_page_begins_with_the_shares_unless_its_model_is_useful(right, usefuln
     predicted = np.where(np.arange(100) < right, labels, 1 - labels)
     verdict = exact_verdict(predicted, labels, label_space=LabelSpace(classes=("a", "b")), flip=0.1)
     verdict = msgspec.structs.replace(verdict, usefulness=usefulness)
-    text = page.render([kept(changed(verdict=verdict, shares=estimates(0.7, 0.3)))], [()])
+    text = page.render([kept(changed(verdict=verdict, shares=estimates(0.7, 0.3)))], [""])
     shares_are_first = text.index("How common is each class?") < text.index("Is the model of use?")
     assert shares_are_first is (usefulness is not Usefulness.USEFUL)
     assert ("do not depend on the model" in text) is shares_are_first

@@ -81,7 +81,7 @@ def test_run_and_report_lead_with_the_auc_and_its_baselines(tmp_path, shares, ha
     assert f"The AUC is {scores.auc:.3f}, and {scores.auc_non_private:.3f} without privacy; guessing gets 0.5." in said
     assert ("accuracy" in said, "wrongly flags" in said) == (has_accuracy, not has_accuracy)
     assert "guessing gets 0.5. The accuracy is" in model_section(result, verbose=True)
-    html = page.render(runs, [[]] * 3)
+    html = page.render(runs, [""] * 3)
     assert f"; without privacy {scores.auc_non_private:.2f}; guessing 0.50." in html
     assert ("AUC of the runs" in html, "Accuracy of the runs" in html) == (True, False)
     assert ("Accuracy on held-out rows" in html) == has_accuracy

@@ -128,7 +128,7 @@ def test_every_reader_gets_every_cause_and_the_limits():
     done = changed(
         turnout=turnout.Turnout(labels_at_risk=9, outcomes={"silent": 10}, silent=[], lost_clusters=[], missing=missing)
     )
-    html = page.render([kept(done)], [[]])
+    html = page.render([kept(done)], [""])
     summary = str(closing_of(done)["summary"])
     assert all(words in html and words in summary for words in losses.describe_others(done))
     assert json.loads(result.to_json(done))["turnout"]["missing"] == missing

@@ -86,18 +86,24 @@ def test_the_page_has_the_columns_the_guarantee_and_the_flips_of_its_run():
     assert re.search(r"Outside epsilon are [^.]* the names of the classes, and that the table has passed", words)
 
 
-def test_the_page_has_the_first_odds_ratios_and_stays_one_with_every_part():
+def test_the_page_has_the_clearest_odds_ratios_and_stays_one_with_every_part():
     rng = np.random.default_rng(0)
     table = patients(10_000).drop(columns="age")
     for number in range(5):
         table[f"{number} is a question with a very long name"] = rng.choice(["a long answer", "another"], len(table))
+    last = table.columns[-1]
+    table[last] = rng.choice(["a long answer", "another"], len(table), p=[0.6, 0.4])
+    table["ill"] = np.where(rng.random(len(table)) < np.where(table[last] == "another", 0.65, 0.4), "yes", "no")
     losses = "--adversary malicious --set conditions.leaving=0.05"
     words, result = saved(f"{losses} --cluster-size 40 --keep 'several rows'", table)
     stated = [one for one in result["effects"]["features"] if one["odds_ratio"]]
     assert len(stated) > 6
-    assert f"can estimate {len(stated)} of 9 odds ratios" in words
-    low, high = stated[0]["interval"]
-    assert f"'dose' per 1 more: {stated[0]['odds_ratio']:#.3g} ({low:#.3g} to {high:#.3g})" in words
+    assert f"can estimate {len(stated)} of 9 odds ratios; above are the 6 clearest" in words
+    assert f'"effects" in result.json has {len(stated) - 6} more' in words
+    clearest = stated[-1]
+    low, high = clearest["interval"]
+    first = "intervals. '4 is a question with a very...=another' against 'a long answer':"
+    assert f"{first} {clearest['odds_ratio']:#.3g} ({low:#.3g} to {high:#.3g})" in words
     assert "of the class 'yes'" in words
 
 

@@ -98,7 +98,7 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
     ]
     assert result.from_json(result.to_json(done)) == done
     assert "1-19" in msgspec.to_builtins(done)["turnout"]["silent"]
-    html = page.render([kept(done)], [[]])
+    html = page.render([kept(done)], [""])
     assert all(line in html for line in losses.of_real_round(done, plainly))
     assert all(line in str(closing_of(done)["details"]) for line in said)
     assert all(line in str(closing_of(done)["summary"]) for line in said[-2:])

@@ -1,4 +1,4 @@
-"""The values that the figures show for one cluster size. The report page of a run shows some of them too."""
+"""The values that the figures show for one cluster size."""
 
 from dataclasses import dataclass
 

@@ -20,7 +20,7 @@ def detailed(rows: Sequence[Row], subject: str = "") -> Any:
     """Returns a Matplotlib figure of epsilon and the scores by cluster size, with all values for comparison."""
     title = _title(rows, subject)
     return figure_layout.bands_against_size(
-        _bands(rows), title=title, scores=scores.drawn(rows), stated=_name_of_line(rows), measured=_name_of_points(rows)
+        _bands(rows), title=title, scores=scores.drawn(rows), stated=name_of_line(rows), measured=name_of_points(rows)
     )
 
 
@@ -31,8 +31,8 @@ def overview(rows: Sequence[Row], subject: str = "") -> Any:
         _bands(rows),
         title=title,
         score=scores.leading(rows),
-        stated=_name_of_line(rows),
-        measured=_name_of_points(rows),
+        stated=name_of_line(rows),
+        measured=name_of_points(rows),
     )
 
 
@@ -41,7 +41,7 @@ def epsilon_panel(record: MeasureRecord, *, axes: Any) -> Any:
     rows = record.rows
     note = "\n".join(captions.about_fixed_epsilon(record))
     return figure_layout.epsilon_against_size(
-        _bands(rows), note=note, axes=axes, stated=_name_of_line(rows), measured=_name_of_points(rows)
+        _bands(rows), note=note, axes=axes, stated=name_of_line(rows), measured=name_of_points(rows)
     )
 
 
@@ -100,7 +100,7 @@ def _estimate(low: float | None, middle: float | None, high: float | None) -> Es
     return None if low is None or middle is None or high is None else (low, middle, high)
 
 
-def _name_of_line(rows: Sequence[Row]) -> str:
+def name_of_line(rows: Sequence[Row]) -> str:
     """Returns the name of the line of calculated epsilons."""
     first = rows[0]
     if not captions.are_resampling(rows):
@@ -111,7 +111,7 @@ def _name_of_line(rows: Sequence[Row]) -> str:
     return f"against the learner alone, {'upper bound' if first.classes > 2 else 'exact'}"
 
 
-def _name_of_points(rows: Sequence[Row]) -> str:
+def name_of_points(rows: Sequence[Row]) -> str:
     """Returns the name of the measured epsilons."""
     return f"{captions.name_of_estimate(rows)}, {percent(rows[0].confidence)} interval"
 

@@ -55,6 +55,7 @@ def closing_of(result: Result) -> dict[str, Any]:
         "summary": tree_of(result_table.sections(result)),
         "details": tree_of(result_table.sections(result, verbose=True)),
         "has_bad_network": has_bad_network,
+        "has_model": bool(result.outcomes.get("reported")),
         "outcomes": losses.outcomes(result) if has_bad_network else result.outcomes,
         "duration": summary.duration(result),
     }

@@ -37,6 +37,14 @@ function spans() {
   return found;
 }
 
+/* The clock passes a phase even if no cluster gets that far. A masked sum has no event of its closing, so an event of a
+   later phase counts too. */
+function happened(name) {
+  if (name === "starting" || name === "over") return true;
+  if (name === "training") return cells.get("result").has_model;
+  return PHASES.slice(PHASES.findIndex(([one]) => one === name)).some(([one]) => one in cells.get("spans"));
+}
+
 function drawPhases() {
   const phase = cells.get("phase");
   const list = byId("phases");
@@ -49,15 +57,16 @@ function drawPhases() {
   }
   PHASES.forEach(([name, title, about], number) => {
     const item = list.children[number];
-    const done = number < current || phase.name === "over";
     const span = cells.get("spans")[name];
+    const passed = number < current || phase.name === "over";
+    const done = passed && happened(name);
     item.className = done ? "done" : "";
     if (number === current) item.setAttribute("aria-current", "step");
     else item.removeAttribute("aria-current");
-    item.lastChild.textContent = !span ? "" : number === current ? `from ${seconds(span[0])}`
-      : fromTo(span[0], span[1]);
+    if (span) item.lastChild.textContent = number === current ? `from ${seconds(span[0])}` : fromTo(span[0], span[1]);
+    else item.lastChild.textContent = passed && !done ? "did not happen" : "";
     item.title = about;
-    if (done) item.firstChild.style.width = "";
+    if (number !== current) item.firstChild.style.width = "";
   });
   const [, title, about] = PHASES[current] || [];
   let text = `${title}: ${about}.`;
@@ -82,8 +91,9 @@ function drawClock() {
     const simulated = cells.get("round").simulated;
     const [own, end] = [simulated ? ownTime : now, phase.ends[number - 1]];
     byId("phases").children[number].firstChild.style.width = `${(100 * Math.min(own / end, 1)).toFixed(1)}%`;
-    const limit = simulated ? `The peers' simulated clock is at ${seconds(own)}, and this phase ends by ${seconds(end)} on it.`
-      : end > own ? `This phase ends in at most ${seconds(end - own)}.` : "The learner waits for the last reports.";
+    let limit = "The learner waits for the last reports.";
+    if (own < end && simulated) limit = `The peers' simulated clock is at ${seconds(own)}, and this phase ends by ${seconds(end)} on it.`;
+    else if (own < end) limit = `This phase ends in at most ${seconds(end - own)}.`;
     say("clock", `${PHASES[number][1]}: ${about}. The round opened ${seconds(now)} ago. ${limit}`);
   } else if (phase.name === "broken off") say("clock", "The command ended before the round was over.");
   else if (phase.name === "over") say("clock", epilogue());

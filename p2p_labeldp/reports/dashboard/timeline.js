@@ -33,7 +33,7 @@ function drawTime() {
     picture.append(draw("line", { class: "grid", x1: x(tick * step), x2: x(tick * step), y1: 0, y2: bottom + 5 }));
     label(String(Number((tick * step).toPrecision(6))), x(tick * step), bottom + 20, "middle");
   }
-  label("the computer's seconds since the round opened", left + width / 2, bottom + 38, "middle");
+  label("the computer's seconds since the round opened", edge < 600 ? edge / 2 : left + width / 2, bottom + 38, "middle");
 
   const said = phases.map(([, title, begin, end], number) => {
     label(title, left - 8, number * line + 14, "end");

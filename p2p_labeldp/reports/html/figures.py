@@ -5,14 +5,12 @@ A chart of one or two numbers shows less than a sentence does, so such a figure 
 
 import math
 from collections.abc import Iterable, Sequence
-from typing import Protocol
 
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.reports import feature_effects
-from p2p_labeldp.reports.feature_effects import in_words
 from p2p_labeldp.reports.html import markup, svg_charts
-from p2p_labeldp.reports.html.svg_charts import ChartRow, RatioRow, Series
-from p2p_labeldp.results import privacy_curves
+from p2p_labeldp.reports.html.svg_charts import ChartRow, Series
+from p2p_labeldp.results import effect_lists, privacy_curves
 from p2p_labeldp.results.adversaries import within_local_epsilon
 from p2p_labeldp.results.effects import Effects
 from p2p_labeldp.results.leading_score import Score
@@ -21,14 +19,12 @@ from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.risk_figures import RiskFigures, share_interval
 from p2p_labeldp.results.rounding import places_up
 from p2p_labeldp.results.saved_run import Phase, SavedRun
-from p2p_labeldp.user_io.long_names import short_forms
 from p2p_labeldp.user_io.wording import in_quotes, measured_time, printable, unit_for
 
 CONFIDENCE = 0.95
 MOST_COLUMNS = 400
 """Maximum number of bars. With more clusters, evenly spaced ones are drawn."""
 FEWEST_NUMBERS = 3
-_NAME_WIDTH = 28  # characters that fit beside a chart
 SIZE = "members of the cluster"
 CORRECT = "share of held-out rows with a correct prediction"
 RANKED = "AUC on held-out rows (1 is perfect)"
@@ -42,6 +38,7 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
     lines = [
         ChartRow(
             name=phase.name,
+            detail=f"from {phase.begin / unit.seconds:.1f} to {phase.end / unit.seconds:.1f} {unit.symbol}",
             start=phase.begin / unit.seconds,
             value=phase.end / unit.seconds,
             text=measured_time(phase.end - phase.begin, short=True),
@@ -49,29 +46,36 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
         for phase in phases
     ]
     clock = " A simulated clock stands still while the participants compute, so real times differ." if simulated else ""
-    description = "; ".join(f"{line.name} from {line.start:.1f} to {line.value:.1f} {unit.symbol}" for line in lines)
     if len(phases) < FEWEST_NUMBERS:
+        description = "; ".join(f"{line.name} {line.detail}" for line in lines)
         return markup.part("paragraph", f"The round took {took}: {description}.{clock}")
     axis_name = f"simulated {unit.name}" if simulated else unit.name
-    chart = svg_charts.rows(lines, most=total / unit.seconds, label=f"{axis_name} since the round opened")
+    chart = svg_charts.rows(lines, most=total / unit.seconds)
+    heads = "phase", f"{axis_name} since the round opened", "duration"
     caption = f"The phases of the round, which took {took}.{clock}"
-    return markup.figure(chart, key=f"{key}-timeline", title="Phases of the round", said=description, caption=caption)
+    return markup.figure_of_rows(
+        chart, key=f"{key}-timeline", title="Phases of the round", heads=heads, caption=caption
+    )
 
 
 def odds_ratios(effects: Effects, *, key: str) -> str:
-    """Draws the odds ratio of each feature with its interval. A feature without one has the reason in its place."""
-    names = short_forms([printable(one.feature) for one in effects.features], _NAME_WIDTH)
-    comparisons = short_forms([printable(feature_effects.comparison(one)) for one in effects.features], _NAME_WIDTH)
-    lines = [
-        RatioRow(name=name, detail=detail, value=one.odds_ratio, interval=one.interval, text=in_words(one))
-        for name, detail, one in zip(names, comparisons, effects.features, strict=True)
-    ]
-    description = "; ".join(
-        printable(f"{one.feature}, {feature_effects.comparison(one)}: {in_words(one)}") for one in effects.features
-    )
-    chart = svg_charts.ratios(lines, label="odds ratio with its 95 % interval")
+    """Draws each stated odds ratio beside its whole name and its number. A table below has the other features."""
+    lines, others = [], []
+    for one in effects.features:
+        name = printable(one.feature, hidden=" ")
+        if one.odds_ratio is None:
+            others.append((name, one.reason))
+        else:
+            compared = printable(feature_effects.comparison(one, effect_lists.whole_name(one)), hidden=" ")
+            text = feature_effects.in_words(one)
+            lines.append(ChartRow(name=name, detail=compared, value=one.odds_ratio, interval=one.interval, text=text))
+    heads = "feature", "logarithmic scale", "odds ratio (95 % interval)"
     caption = feature_effects.meaning(effects)
-    return markup.figure(chart, key=f"{key}-effects", title="Odds ratios", said=description, caption=caption)
+    chart = svg_charts.ratios(lines)
+    drawn = markup.figure_of_rows(chart, key=f"{key}-effects", title="Odds ratios", heads=heads, caption=caption)
+    if not others:
+        return drawn
+    return drawn + markup.part("table", "Not estimated, and possibly large", ("Feature", "Reason"), others)
 
 
 def sizes(ascending: Sequence[int], *, key: str) -> str:
@@ -137,44 +141,6 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
     return markup.figure(chart, key=f"{key}-profile", title=title, said=description)
 
 
-class MeasuredSize(Protocol):
-    """What the page shows of a cluster size that ``measure`` has saved. ``Band`` of that command has these fields."""
-
-    @property
-    def cluster_size(self) -> int: ...
-    @property
-    def exact(self) -> float: ...
-    @property
-    def local(self) -> float: ...
-    @property
-    def measured(self) -> float: ...
-    @property
-    def estimate(self) -> tuple[float, float, float] | None: ...
-
-
-def measured(bands: Sequence[MeasuredSize], *, key: str) -> str:
-    """Plots measured and exact epsilon against cluster size."""
-    description = (
-        "Epsilon that the best attack reached, with its confidence interval, a lower bound from plain rounds, and the"
-        " exact maximum. A measured value is not a guarantee. A lower bound above the exact value would show an error."
-    )
-    estimates = [(band.cluster_size, *band.estimate) for band in bands if band.estimate is not None]
-    points = [(size, value) for size, _, value, _ in estimates]
-    bars = [(size, low, high) for size, low, _, high in estimates]
-    above = [band for band in bands if band.measured > band.exact]
-    description += f" {len(above)} of {len(bands)} are above." if above else " None is above."
-    if len(bands) == 1:  # a single size gives no curve
-        return markup.part("paragraph", description)
-    series = [
-        Series(name="exact", style="learner", points=[(band.cluster_size, band.exact) for band in bands]),
-        *([Series(name="measured", style="measured", points=points, line=False, bars=bars)] if estimates else []),
-        Series(name="at least", style="other", points=[(b.cluster_size, b.measured) for b in bands], line=False),
-        Series(name="local epsilon", style="local", points=[(b.cluster_size, b.local) for b in bands]),
-    ]
-    chart = svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon")
-    return markup.figure(chart, key=f"{key}-measured", title="Measured and exact epsilon", said=description)
-
-
 def accuracy(lines: Sequence[ChartRow], *, intervals: bool, key: str) -> str:
     """Draws the accuracy of a run's model and of its baselines."""
     bars = f" The ranges are {CONFIDENCE:.0%} confidence intervals." if intervals else ""
@@ -213,8 +179,9 @@ def _dots(lines: Sequence[ChartRow], *, key: str, title: str, caption: str, labe
     description = "; ".join(f"{line.name} {line.text}" for line in lines)
     if len(lines) < FEWEST_NUMBERS:
         return markup.part("paragraph", caption.format(description))
-    drawn = svg_charts.rows(lines, most=1.0, dots=True, label=label)
-    return markup.figure(drawn, key=key, title=title, said=description, caption=caption.format(description))
+    drawn = svg_charts.rows(lines, most=1.0, dots=True)
+    heads = "predicted by", label, "value"
+    return markup.figure_of_rows(drawn, key=key, title=title, heads=heads, caption=caption.format(description))
 
 
 def calibration(risk: RiskFigures, *, key: str) -> str:

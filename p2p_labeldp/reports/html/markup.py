@@ -1,13 +1,13 @@
 """Fills the templates of the HTML pages, and formats their numbers."""
 
 import math
+import re
 from importlib import resources
 
 import jinja2
 
 from p2p_labeldp.reports import explanations
-from p2p_labeldp.reports.html import svg_charts
-from p2p_labeldp.reports.html.svg_charts import Drawing
+from p2p_labeldp.reports.html.svg_charts import HEIGHT, Drawing, RowDrawings
 from p2p_labeldp.results import epsilon_scale
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.user_io.remedies import plainly
@@ -16,6 +16,7 @@ from p2p_labeldp.user_io.wording import in_quotes, with_joiners
 STYLE = resources.files(__package__).joinpath("templates", "page.css").read_text("utf-8")
 HYPHEN = "\N{NON-BREAKING HYPHEN}"
 """A hyphen at which no line ends."""
+_LONG_WORD = re.compile(r"\S{20}")  # only a cell with such a word may break anywhere, so that no number does
 
 
 def epsilon(value: float) -> str:
@@ -52,6 +53,7 @@ _TEMPLATES = jinja2.Environment(
 )
 _TEMPLATES.filters.update(epsilon=epsilon, delta=delta, digits_up=digits_up, thousands="{:,}".format)
 _TEMPLATES.filters.update(plainly=plainly, stored=_stored_plainly, in_quotes=in_quotes)
+_TEMPLATES.tests.update(with_long_word=lambda cell: _LONG_WORD.search(str(cell)))
 _TEMPLATES.globals.update(scale=epsilon_scale.DESCRIPTION, plainly=plainly)
 
 
@@ -66,6 +68,10 @@ def part(macro: str, *arguments: object) -> str:
 
 
 def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | None = None) -> str:
-    """Returns a figure with its caption, by default the description ``said``; see ``svg_charts.framed``."""
-    svg = svg_charts.framed(drawn, key=key, title=title, description=said)
-    return part("figure", svg, said if caption is None else caption)
+    """Returns a chart with the id ``key``. Its title and description ``said``, the default caption, are read aloud."""
+    return part("figure", drawn, HEIGHT, key, title, said, said if caption is None else caption)
+
+
+def figure_of_rows(drawn: RowDrawings, *, key: str, title: str, heads: tuple[str, str, str], caption: str) -> str:
+    """Returns a table with the id ``key``. Its ``heads`` are those of the names, the chart and the numbers."""
+    return part("figure_of_rows", drawn, key, title, heads, caption)

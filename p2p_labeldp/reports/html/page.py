@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import privacy_answer, result_warnings, run_differences, summary
 from p2p_labeldp.reports.html import figures, markup, sections
-from p2p_labeldp.reports.html.figures import MeasuredSize
 from p2p_labeldp.results.leading_score import Score
 from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.saved_run import SavedRun
@@ -20,12 +19,12 @@ TRUSTED = {key: kind.trusted for key, kind in kinds.table().items()} | {
 """The party that sees the true labels, by mechanism."""
 
 
-def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[MeasuredSize]]) -> str:
-    """Returns the HTML report of the runs. ``measured`` has, for each run, the epsilons that ``measure`` saved."""
+def render(runs: Sequence[SavedRun], measured: Sequence[str]) -> str:
+    """Returns the HTML report of the runs. ``measured`` has, for each run, the HTML of its measurement or nothing."""
     title = "Label privacy report: " + ", ".join(run.name for run in runs)
     parts = [comparison(runs)] if len(runs) > 1 else []
-    for number, (run, bands) in enumerate(zip(runs, measured, strict=True), start=1):
-        parts.append(sections.section(run, f"r{number}", bands, headed=len(runs) > 1))
+    for number, (run, measurement) in enumerate(zip(runs, measured, strict=True), start=1):
+        parts.append(sections.section(run, f"r{number}", measurement, headed=len(runs) > 1))
     return markup.filled("report.html", title=title, sections=parts)
 
 

@@ -18,7 +18,6 @@ from p2p_labeldp.reports import (
     summary,
 )
 from p2p_labeldp.reports.html import figures, markup
-from p2p_labeldp.reports.html.figures import MeasuredSize
 from p2p_labeldp.reports.html.svg_charts import ChartRow
 from p2p_labeldp.results import privacy_curves, worst_cluster
 from p2p_labeldp.results.adversaries import SITE, within_local_epsilon
@@ -59,10 +58,10 @@ NOT_PROTECTED = (
 )
 
 
-def section(run: SavedRun, key: str, bands: Sequence[MeasuredSize], *, headed: bool) -> str:
+def section(run: SavedRun, key: str, measured: str, *, headed: bool) -> str:
     """Returns the HTML that describes one run: its answer, then warnings, guarantees, accuracy, clusters and settings.
 
-    ``key`` is the prefix of the ids of its figures, and ``bands`` are the epsilons that ``measure`` saved. With
+    ``key`` is the prefix of the ids of its figures, and ``measured`` is the HTML of a measurement, if any. With
     ``headed``, the run's name is the heading.
     """
     guaranteed = not run.result.claim and any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters)
@@ -88,7 +87,7 @@ def section(run: SavedRun, key: str, bands: Sequence[MeasuredSize], *, headed: b
         masked=kinds.is_masked(run.mechanism),
         # The result of masked feature sums has one (epsilon, delta), which gives only a loose curve.
         profile=privacy_curves.profile(run) if guaranteed and run.mechanism != "masked_feature_sums" else None,
-        bands=sorted(bands, key=lambda band: band.cluster_size),
+        measured=measured,
         settings=[(name, run_differences.shown_setting(name, value)) for name, value in flat(run.config)],
         not_protected=NOT_PROTECTED,
         outcomes=OUTCOMES,

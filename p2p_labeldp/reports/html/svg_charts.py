@@ -1,7 +1,11 @@
 """Draws charts as inline SVG, without a library or script.
 
 Colours come from the page's style sheet, so the charts also suit dark mode and print. Each chart has a title and a
-description for screen readers. The canvas is ``WIDTH`` units wide.
+description for screen readers, or is a table.
+
+A chart is as wide as the page allows, but its text and marks keep their size, so that it can be read on a phone. So
+horizontal places are percentages of the plot's width, and vertical ones are pixels. The values and the name of a
+vertical axis stand outside the ``svg`` element, in a margin that the style sheet gives it.
 """
 
 import math
@@ -9,21 +13,15 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from html import escape
 
-WIDTH = 640
 HEIGHT = 300
-# The margins around the plot.
-LEFT = 64
-RIGHT = 16
-TOP = 34
+# The margins above and below the plot.
+TOP = 16
 BOTTOM = 46
 
 ROOM = 1.06
 """End of an axis, as a multiple of the largest value, so that its mark is not cut."""
-_ROW = 30
-_RATIO_ROW = 32
-_ROWS_ON_A_SCREEN = 15
-_MOST_RATIO_TICKS = 8
-_LETTER = 7.2  # width of a usual letter, with a margin
+_MOST_TICKS = 7  # that can be read on a phone
+_MOST_NUMBERED_BARS = 25
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,40 +47,31 @@ class Series:
 class ChartRow:
     """One row of a chart: a bar from ``start`` to ``value``, or a dot at ``value`` with its ``interval``.
 
-    The name stands on the left, and the text on the right.
+    The ``detail`` stands with the name, and the text on the right.
     """
 
     name: str
     value: float
     text: str
+    detail: str = ""
     start: float = 0.0
     interval: tuple[float, float] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RatioRow:
-    """One row of ``ratios``. The ``detail`` stands below the name. Without a value, the text stands in its place."""
+class Drawing:
+    """The SVG elements of a chart, without the enclosing ``svg`` element, and those of each entry of its legend."""
 
-    name: str
-    detail: str
-    value: float | None
-    interval: tuple[float, float] | None
-    text: str
+    parts: Sequence[str]
+    legend: Sequence[tuple[str, str]] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Drawing:
-    """The SVG elements of a chart, without the enclosing ``svg`` element, and the height of its canvas."""
+class RowDrawings:
+    """The SVG elements of a chart that is a column of a table: those of its scale, and those of each row."""
 
-    parts: Sequence[str]
-    height: float
-
-
-def framed(drawn: Drawing, *, key: str, title: str, description: str) -> str:
-    """Returns the ``svg`` element of a chart, with the id ``key``. Title and description are for screen readers."""
-    head = f'<title id="{key}-title">{escape(title)}</title><desc id="{key}-desc">{escape(description)}</desc>'
-    about = f'role="img" aria-labelledby="{key}-title {key}-desc"'
-    return f'<svg id="{key}" {about} viewBox="0 0 {WIDTH} {drawn.height}">{head}{"".join(drawn.parts)}</svg>'
+    scale: str
+    rows: Sequence[tuple[ChartRow, str]]
 
 
 def curves(
@@ -97,105 +86,49 @@ def curves(
     xs = [x for _, points in drawn for x, _ in points] or [1.0]
     ys = [y for _, points in drawn for _, y in points] or [1.0]
     ys += [high for curve in series for _, _, high in curve.bars]
-    x_axis = _Axis(min(xs) if x_log else 0.0, max(xs), LEFT, WIDTH - RIGHT, x_log)
+    x_axis = _Axis(min(xs) if x_log else 0.0, max(xs), 0, 100, x_log)
     y_axis = _Axis(min(ys) if y_log else 0.0, max(ys) if y_log else ROOM * max(ys), HEIGHT - BOTTOM, TOP, y_log)
-    parts = [*_grid_lines(y_axis)]
-    for value, text in x_axis.ticks():
-        x = x_axis.place(value)
-        parts.append(f'<line class="grid" x1="{x:.1f}" x2="{x:.1f}" y1="{TOP}" y2="{HEIGHT - BOTTOM}"/>')
-        parts.append(f'<text x="{x:.1f}" y="{HEIGHT - BOTTOM + 16}" text-anchor="middle">{text}</text>')
-    parts += _names(x_label, y_label, below=8)
-    legend_x = float(LEFT)
+    parts = [*_grid_lines(y_axis), *_scale(x_axis, y=HEIGHT - BOTTOM + 16), *_names(x_label, y_label, below=8)]
+    parts += [_upright("grid", x_axis.place(value), TOP, HEIGHT - BOTTOM) for value, _ in x_axis.ticks()]
+    legend = []
     for curve, points in drawn:
+        if not points:
+            continue
         placed = [(x_axis.place(x), y_axis.place(y)) for x, y in points]
         parts += [_line(curve.style, [(x_axis.place(x), y_axis.place(y)) for y in ends]) for x, *ends in curve.bars]
         parts.append(_line(curve.style, placed) if curve.line else "".join(_mark(curve.style, x, y) for x, y in placed))
-        sample = [(legend_x, 14.0), (legend_x + 22, 14.0)]
-        parts.append(_line(curve.style, sample) if curve.line else _mark(curve.style, legend_x + 11, 14.0))
-        parts.append(f'<text x="{legend_x + 28:.0f}" y="18">{escape(curve.name)}</text>')
-        legend_x += 46 + 6.6 * len(curve.name)
-    return Drawing(parts=parts, height=HEIGHT)
+        legend.append((curve.name, _line(curve.style, [(0, 7), (100, 7)]) if curve.line else _mark(curve.style, 50, 7)))
+    return Drawing(parts=parts, legend=legend)
 
 
-def rows(lines: Sequence[ChartRow], *, most: float, dots: bool = False, label: str = "") -> Drawing:
-    """Draws horizontal bars, or ``dots`` with intervals, each with its name and number. The axis ends at ``most``."""
-    left, right = 190, 130
-    height = _ROW * len(lines) + 44
-    axis = _Axis(0.0, most, left, WIDTH - right, False)
-    parts = []
-    for value, text in axis.ticks():
-        x = axis.place(value)
-        parts.append(f'<line class="grid" x1="{x:.1f}" x2="{x:.1f}" y1="4" y2="{height - 40}"/>')
-        parts.append(f'<text x="{x:.1f}" y="{height - 26}" text-anchor="middle">{text}</text>')
-    parts.append(f'<text x="{(left + WIDTH - right) / 2:.0f}" y="{height - 8}" text-anchor="middle">{label}</text>')
-    for number, row in enumerate(lines):
-        y = 4 + _ROW * number + _ROW / 2
-        begin = axis.place(row.start)
-        end = axis.place(row.value)
-        parts.append(f'<text x="{left - 8}" y="{y + 4:.1f}" text-anchor="end">{escape(row.name)}</text>')
-        if dots:
-            if row.interval is not None:
-                low, high = (axis.place(value) for value in row.interval)
-                parts.append(f'<line class="learner" x1="{low:.1f}" x2="{high:.1f}" y1="{y:.1f}" y2="{y:.1f}"/>')
-            parts.append(_mark("learner", end, y))
-        else:
-            width = max(end - begin, 1.0)
-            parts.append(f'<rect class="bar" x="{begin:.1f}" y="{y - 8:.1f}" width="{width:.1f}" height="16"/>')
-        parts.append(f'<text x="{WIDTH - right + 10}" y="{y + 4:.1f}">{escape(row.text)}</text>')
-    return Drawing(parts=parts, height=height)
+def rows(lines: Sequence[ChartRow], *, most: float, dots: bool = False) -> RowDrawings:
+    """Draws horizontal bars, or ``dots`` with intervals. The axis ends at ``most``."""
+    return _along(_Axis(0.0, most, 0, 100, False), lines, _dot if dots else _bar)
 
 
-def ratios(lines: Sequence[RatioRow], *, label: str) -> Drawing:
-    """Draws dots with intervals on a logarithmic axis, with a line at 1. A long chart has its scale at both ends."""
-    left, right = 220, 140
-    top = 22 if len(lines) > _ROWS_ON_A_SCREEN else 4
-    bottom = top + _RATIO_ROW * len(lines)
+def ratios(lines: Sequence[ChartRow]) -> RowDrawings:
+    """Draws dots with intervals on a logarithmic axis, with a line at 1."""
     ends = [end for row in lines for end in row.interval or ()]
-    axis = _Axis(min(0.5, *ends) / ROOM, max(2.0, *ends) * ROOM, left, WIDTH - right, True)
-    ticks = axis.ticks()
-    if len(ticks) > _MOST_RATIO_TICKS:
-        ticks = [(value, text) for value, text in ticks if text.strip("0.").startswith("1")]
-    parts = []
-    for value, text in ticks:
-        x = axis.place(value)
-        parts.append(f'<line class="grid" x1="{x:.1f}" x2="{x:.1f}" y1="{top}" y2="{bottom}"/>')
-        heights = (14, bottom + 14) if len(lines) > _ROWS_ON_A_SCREEN else (bottom + 14,)
-        parts += [f'<text x="{x:.1f}" y="{y}" text-anchor="middle">{text}</text>' for y in heights]
-    parts.append(f'<line class="even" x1="{axis.place(1):.1f}" x2="{axis.place(1):.1f}" y1="{top}" y2="{bottom}"/>')
-    parts.append(f'<text x="{(left + WIDTH - right) / 2:.0f}" y="{bottom + 32}" text-anchor="middle">{label}</text>')
-    for number, row in enumerate(lines):
-        y = top + _RATIO_ROW * number + _RATIO_ROW // 2
-        for text, style, below in ((row.name, "name", -2), (row.detail, "aside", 11)):
-            # Capitals are wider than the usual letters, for which a name has been shortened.
-            is_wide = len(text) + sum(map(str.isupper, text)) * 0.7 > (left - 8) / _LETTER
-            squeezed = f' textLength="{left - 10}" lengthAdjust="spacingAndGlyphs"' if is_wide else ""
-            place = f'x="{left - 8}" y="{y + below}" text-anchor="end"{squeezed}'
-            parts.append(f'<text class="{style}" {place}>{escape(text)}</text>')
-        if row.value is None or row.interval is None:
-            parts.append(f'<text class="aside" x="{left + 4}" y="{y + 4}">not estimated: {escape(row.text)}</text>')
-            continue
-        low, high = (axis.place(end) for end in row.interval)
-        parts.append(f'<line class="learner" x1="{low:.1f}" x2="{high:.1f}" y1="{y}" y2="{y}"/>')
-        parts.append(_mark("learner", axis.place(row.value), y))
-        parts.append(f'<text x="{WIDTH - right + 8}" y="{y + 4}">{escape(row.text)}</text>')
-    return Drawing(parts=parts, height=bottom + 40)
+    axis = _Axis(min(0.5, *ends) / ROOM, max(2.0, *ends) * ROOM, 0, 100, True)
+    even = _upright("even", axis.place(1), 0, "100%")
+    return _along(axis, lines, lambda *placed: even + _dot(*placed))
 
 
 def columns(values: Sequence[int], *, x_label: str, y_label: str) -> Drawing:
     """Draws vertical bars in the given order."""
     y_axis = _Axis(0.0, max(values), HEIGHT - BOTTOM, TOP, False)
-    step = (WIDTH - LEFT - RIGHT) / len(values)
-    gap = min(step * 0.2, 6.0)
+    step = 100 / len(values)
+    gap = min(step * 0.2, 1.0)
     parts = [*_grid_lines(y_axis)]
     for number, size in enumerate(values):
-        x, y = LEFT + number * step + gap / 2, y_axis.place(size)
+        x, y = number * step + gap / 2, y_axis.place(size)
         width = step - gap
         tall = HEIGHT - BOTTOM - y
-        parts.append(f'<rect class="bar" x="{x:.1f}" y="{y:.1f}" width="{width:.2f}" height="{tall:.1f}"/>')
-        if step >= 22:
-            parts.append(f'<text x="{x + width / 2:.1f}" y="{y - 4:.1f}" text-anchor="middle">{size}</text>')
+        parts.append(f'<rect class="bar" x="{x:.2f}%" y="{y:.1f}" width="{width:.2f}%" height="{tall:.1f}"/>')
+        if len(values) <= _MOST_NUMBERED_BARS:
+            parts.append(_centred(str(size), x + width / 2, y - 4, is_minor=len(values) > _MOST_TICKS))
     parts += _names(x_label, y_label, below=16)
-    return Drawing(parts=parts, height=HEIGHT)
+    return Drawing(parts=parts)
 
 
 class _Axis:
@@ -233,29 +166,69 @@ def _power(value: float) -> str:
     return f"{value:g}" if 1e-3 <= value < 1e6 else f"{value:.0e}".replace("e-0", "e-").replace("e+0", "e")
 
 
+def _along(axis: _Axis, lines: Sequence[ChartRow], draw: Callable[[_Axis, ChartRow, float], str]) -> RowDrawings:
+    grid = "".join(_upright("grid", axis.place(value), 0, "100%") for value, _ in axis.ticks())
+    drawn = [(row, grid + draw(axis, row, axis.place(row.value))) for row in lines]
+    return RowDrawings(scale="".join(_scale(axis, y=13)), rows=drawn)
+
+
+def _dot(axis: _Axis, row: ChartRow, x: float) -> str:
+    mark = f'<circle class="mark learner" cx="{x:.2f}%" cy="50%" r="4.5"/>'
+    if row.interval is None:
+        return mark
+    low, high = map(axis.place, row.interval)
+    return f'<line class="learner" x1="{low:.2f}%" x2="{high:.2f}%" y1="50%" y2="50%"/>{mark}'
+
+
+def _bar(axis: _Axis, row: ChartRow, end: float) -> str:
+    begin = axis.place(row.start)
+    return f'<rect class="bar" x="{begin:.2f}%" y="30%" width="{max(end - begin, 0.4):.2f}%" height="40%"/>'
+
+
 def _line(style: str, placed: Sequence[tuple[float, float]]) -> str:
-    points = " ".join(f"{x:.1f},{y:.1f}" for x, y in placed)
-    return f'<polyline class="{style}" points="{points}"/>'
+    """The points of a polyline cannot be percentages, so it gets a canvas of its own that is 100 units wide."""
+    points = " ".join(f"{x:.2f},{y:.1f}" for x, y in placed)
+    canvas = f'viewBox="0 0 100 {HEIGHT}" height="{HEIGHT}" preserveAspectRatio="none"'
+    return f'<svg {canvas}><polyline class="{style}" points="{points}"/></svg>'
 
 
 def _mark(style: str, x: float, y: float) -> str:
     """Draws a data point: a square for the style ``local``, otherwise a disc, so that they differ without colour."""
     if style == "local":
-        return f'<rect class="mark {style}" x="{x - 4:.1f}" y="{y - 4:.1f}" width="8" height="8"/>'
-    return f'<circle class="mark {style}" cx="{x:.1f}" cy="{y:.1f}" r="4.5"/>'
+        return (
+            f'<rect class="mark {style}" x="{x:.2f}%" y="{y:.1f}" width="8" height="8" transform="translate(-4 -4)"/>'
+        )
+    return f'<circle class="mark {style}" cx="{x:.2f}%" cy="{y:.1f}" r="4.5"/>'
+
+
+def _upright(style: str, x: float, top: int, bottom: int | str) -> str:
+    return f'<line class="{style}" x1="{x:.2f}%" x2="{x:.2f}%" y1="{top}" y2="{bottom}"/>'
+
+
+def _centred(text: str, x: float, y: float, *, is_minor: bool = False) -> str:
+    """Draws a text. A minor one is hidden where the chart is narrow."""
+    style = ' class="minor"' if is_minor else ""
+    return f'<text{style} x="{x:.2f}%" y="{y:.1f}" text-anchor="middle">{escape(text)}</text>'
+
+
+def _scale(axis: _Axis, *, y: float) -> Iterator[str]:
+    """Draws the values of a horizontal axis. Of many, only the powers of ten are needed."""
+    ticks = axis.ticks()
+    for value, text in ticks:
+        is_minor = len(ticks) > _MOST_TICKS and not text.strip("0.").startswith("1")
+        yield _centred(text, axis.place(value), y, is_minor=is_minor)
 
 
 def _grid_lines(axis: _Axis) -> Iterator[str]:
     """Draws the grid lines and values of a vertical axis."""
     for value, text in axis.ticks():
         y = axis.place(value)
-        yield f'<line class="grid" x1="{LEFT}" x2="{WIDTH - RIGHT}" y1="{y:.1f}" y2="{y:.1f}"/>'
-        yield f'<text x="{LEFT - 6}" y="{y + 4:.1f}" text-anchor="end">{text}</text>'
+        yield f'<line class="grid" x1="0" x2="100%" y1="{y:.1f}" y2="{y:.1f}"/>'
+        yield f'<text x="-8" y="{y + 4:.1f}" text-anchor="end">{text}</text>'
 
 
 def _names(x_label: str, y_label: str, *, below: int) -> Iterator[str]:
-    """Draws the labels of both axes; that of x is ``below`` units above the lower edge."""
-    yield f'<text x="{(LEFT + WIDTH) / 2:.0f}" y="{HEIGHT - below}" text-anchor="middle">{escape(x_label)}</text>'
+    """Draws the labels of both axes; that of x is ``below`` pixels above the lower edge."""
+    yield _centred(x_label, 50, HEIGHT - below)
     middle = (TOP + HEIGHT - BOTTOM) / 2
-    turned = f'transform="rotate(-90 14 {middle:.0f})" text-anchor="middle"'
-    yield f'<text x="14" y="{middle:.0f}" {turned}>{escape(y_label)}</text>'
+    yield f'<text transform="translate(-52 {middle:.0f}) rotate(-90)" text-anchor="middle">{escape(y_label)}</text>'

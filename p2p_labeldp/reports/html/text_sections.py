@@ -24,7 +24,7 @@ def tree_of(sections: Iterable[TextSection]) -> Element:
 
 
 def html_of(sections: Iterable[TextSection]) -> str:
-    """Returns the sections as HTML for a notebook."""
+    """Returns the sections as HTML for a notebook or a page."""
     return _html(tree_of(sections))
 
 
@@ -45,7 +45,7 @@ def _element(part: Part) -> Element:
 def _row(table: TextTable, cells: Sequence[str], tag: str) -> Element:
     elements = []
     for column, cell in enumerate(cells):
-        attributes = {} if table.is_left(column) else {"class": "number"}
+        attributes = {} if table.is_left(column) else {"class": "number range" if " to " in cell else "number"}
         elements.append([tag if cell else "td", attributes, str(cell)])  # a heading must not be empty
     return ["tr", {}, *elements]
 

@@ -15,13 +15,15 @@ from support.commands import unhurried
 from support.commands.forked import Command
 from support.network.free_ports import free_ports
 from support.results.browser import CHROMIUM, browser
+from support.results.example_runs import changed
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.engines.phase_lengths import phases
-from p2p_labeldp.events import Accepted, Opened, Pooled, Signed
+from p2p_labeldp.events import Accepted, Left, Opened, Pooled, Signed
 from p2p_labeldp.reports.dashboard import RoundSecrecy, serving
 from p2p_labeldp.reports.dashboard.board import BINS
+from p2p_labeldp.results.class_shares import ClassShare
 
 pytestmark = [
     pytest.mark.processes,
@@ -82,8 +84,7 @@ async def focused_by_tab(tab, presses):
     """Returns ids or names of the elements that the tab key reaches."""
     found = []
     for _ in range(presses):
-        for kind in ("rawKeyDown", "keyUp"):
-            await tab.call("Input.dispatchKeyEvent", type=kind, key="Tab", code="Tab", windowsVirtualKeyCode=9)
+        await tab.press("Tab", 9)
         found.append(
             await tab.run(
                 "document.activeElement.id || document.activeElement.className || document.activeElement.tagName"
@@ -110,6 +111,56 @@ async def test_each_phase_is_announced_and_gets_its_bar_when_it_begins(tmp_path)
                 await tab.until(f"spoken.at(-1).startsWith('{name}')")
                 assert await tab.run("document.querySelectorAll('#time .span').length") == count
         assert (await announced(tab))[:5] == PHASES[:5]
+        assert tab.complaints == []
+
+
+DONE = "[...document.querySelectorAll('#phases .done b')].map((title) => title.textContent)"
+ROSTER = Signed(peer="learner", cluster=0, size=3, flip_probability=0.1, delta=0.1, holding_minimum=3, at=1.0)
+
+
+async def test_phases_that_only_the_clock_has_passed_are_not_drawn_as_done(tmp_path):
+    async with browser(tmp_path) as new_tab:
+        tab = await new_tab()
+        with serving(("127.0.0.1", 0), title="tiny", kind=RoundSecrecy.STUDY, say=print) as page:
+            pace = replace(phases(peers=3, engine="processes"), clock="simulated")
+            page.playing(peers=3, clusters=1, engine="processes", pace=pace)
+            for event in (Opened(peer="learner", id="aa"), ROSTER, Left(peer=0, at=3000.0)):
+                page.happened(event)
+            await opened(tab, page.url)
+            await tab.until("spoken.at(-1).startsWith('Report')")
+            assert await tab.run(DONE) == ["Start", "Join", "Exchange"]
+            assert "ends by" not in await tab.run("document.getElementById('clock').textContent")
+            page.learning()
+            page.finished(changed(outcomes={"left": 3}))
+            await tab.until("spoken.at(-1).startsWith('The round is over')")
+            assert await tab.run(DONE) == ["Start", "Join", "Exchange", "Done"]
+            assert (await tab.run("document.getElementById('phases').textContent")).count("did not happen") == 3
+        assert tab.complaints == []
+
+
+CUT_TEXTS = """[...document.querySelectorAll('#time text')].filter((text) => {
+    const [own, all] = [text, text.ownerSVGElement].map((one) => one.getBoundingClientRect());
+    return own.left < all.left - 2 || own.right > all.right + 2;
+}).map((text) => text.textContent)"""
+
+
+async def test_long_names_and_the_time_axis_fit_a_phone(tmp_path):
+    name = "result_of_the_screening_for_diabetes_" * 3
+    shares = [ClassShare(label=name + end, share=0.5, interval=(0.4, 0.6)) for end in "ab"]
+    async with browser(tmp_path) as new_tab:
+        tab = await new_tab()
+        with serving(("127.0.0.1", 0), title=name, kind=RoundSecrecy.STUDY, say=print) as page:
+            page.playing(peers=3, clusters=1, engine="processes", pace=phases(peers=3, engine="processes"))
+            for event in (Opened(peer="learner", id="aa"), ROSTER, Accepted(peer=0, cluster=0, label=0, at=1500.0)):
+                page.happened(event)
+            page.finished(changed(shares=shares))
+            await opened(tab, page.url)
+            await tab.run("document.querySelectorAll('details').forEach((one) => one.open = true)")
+            for width in (1280, 390):
+                await tab.look_like(width=width)
+                await tab.until("document.querySelector('#time svg').width.baseVal.value === byId('time').clientWidth")
+                assert await fits(tab, width, "light")
+                assert await tab.run(CUT_TEXTS) == []
         assert tab.complaints == []
 
 
@@ -155,6 +206,7 @@ async def test_a_seeded_run_is_shown_with_its_phases_gossip_and_label_requests(t
         assert begins == sorted(begins)
         reports = await tab.run("[...document.querySelectorAll('#time .reports')].map((bar) => bar.x.baseVal.value)")
         assert min(reports) > begins[-1] - 1200 / BINS  # in the column in which their phase begins, or later
+        assert len(await tab.run(DONE)) == 7
         assert "until" not in await tab.run("document.getElementById('phases').textContent")
         assert "12 of 12 know" in await tab.run("document.querySelector('#frames figure:last-child').textContent")
         assert await tab.run("[...document.querySelectorAll('#frames .inside')].some((one) => one.getAttribute('d'))")

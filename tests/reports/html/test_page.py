@@ -12,7 +12,6 @@ from support.results.example_runs import IDS, PRIVATE, changed, cluster, kept, r
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
-from p2p_labeldp.measuring.output.bands import Band
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.reports import chances, explanations, result_warnings
 from p2p_labeldp.reports.html import figures, page
@@ -64,7 +63,7 @@ def reaches_out(text):
     """Returns everything that a browser would load or run."""
     found = Page(text)
     references = [value for name in ("src", "href", "data", "action", "srcset") for value in found.values(name)]
-    fetched = [value for value in references if value != "data:,"]
+    fetched = [value for value in references if value != "data:," and not value.startswith("#")]
     handlers = [name for _, name, _ in found.attributes if name.startswith("on")]
     return (
         fetched + handlers + [tag for tag in found.tags if tag == "script"] + re.findall(r"url\(|@import|https?:", text)
@@ -72,7 +71,7 @@ def reaches_out(text):
 
 
 def rendered(run):
-    return page.render([run], [()])
+    return page.render([run], [""])
 
 
 @pytest.mark.slow
@@ -99,26 +98,20 @@ def test_the_cells_that_a_narrow_screen_stacks_name_their_columns():
     assert set(re.findall(r'<td(?: data-head="([^"]*)")?', table)) == {"What it sees and can learn", "ε at most", "δ"}
 
 
-def test_a_measured_epsilon_is_shown_with_its_interval():
-    bands = [Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4, estimate=(0.27, 0.3, 0.33))]
-    text = page.render([kept()], [bands * 2])
-    assert "0.300 (0.270 to 0.330)" in text
-    assert '<polyline class="measured"' in text
-
-
 def test_every_figure_has_content_a_title_and_a_description():
-    bands = [Band(cluster_size=s, measured=0.1, exact=0.3, shuffle=0.4, local=1.4) for s in (8, 16)]
     result = changed(accuracy=WITH_BASELINES, clusters=[cluster(size=size) for size in (100, 101, 102)])
-    text = page.render([kept(result)] * 3, [bands, (), ()])
-    figures = re.findall(r'<svg id="([^"]+)" role="img" aria-labelledby="(\S+) (\S+)"[^>]*>(.*?)</svg>', text)
-    names = ("timeline", "sizes", "by-size", "profile", "accuracy")
-    expected = {"compared", "r1-measured", *(f"{run}-{name}" for run in ("r1", "r2", "r3") for name in names)}
-    assert {figure[0] for figure in figures} == expected
+    text = page.render([kept(result)] * 3, [""] * 3)
+    figures = re.findall(r'<svg id="([^"]+)" role="img" aria-labelledby="(\S+) (\S+)"[^>]*>(.*?)</figure>', text)
+    tables = re.findall(r'<table id="([^"]+)" class="rows" aria-label="[^"]+">(.*?)</table>', text, re.DOTALL)
+    runs = ("r1", "r2", "r3")
+    assert {one[0] for one in figures} == {f"{run}-{name}" for run in runs for name in ("sizes", "by-size", "profile")}
+    assert set(dict(tables)) == {"compared", *(f"{run}-{name}" for run in runs for name in ("timeline", "accuracy"))}
     ids = Page(text).values("id")
     assert len(ids) == len(set(ids))
     for _, title, description, body in figures:
         assert f'<title id="{title}">' in body
         assert f'<desc id="{description}">' in body
+    for *_, body in [*figures, *tables]:
         assert any(f"<{shape} class=" in body for shape in ("rect", "circle", "polyline"))
         assert not re.search(r'="(nan|inf|-inf)|[" ,]nan', body)
 
@@ -126,10 +119,9 @@ def test_every_figure_has_content_a_title_and_a_description():
 def test_one_or_two_numbers_get_a_sentence_and_no_chart():
     run = kept(mechanism={"kind": "uniform_rr", "tolerated_loss": 0.05})
     run = dataclasses.replace(run, happened=dataclasses.replace(run.happened, phases=run.happened.phases[:2]))
-    band = Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4)
-    text = page.render([run, run], [[band], ()])
-    assert re.findall(r'<svg id="([^"]+)"', text) == ["r1-profile", "r2-profile"]
-    for words in ("this model 0.900", "has 100 members", "epsilon is 0.300", "join from 0.0 to 5.0 s", "None is above"):
+    text = page.render([run, run], ["", ""])
+    assert re.findall(r'<(?:svg|table) id="([^"]+)"', text) == ["r1-profile", "r2-profile"]
+    for words in ("this model 0.900", "has 100 members", "epsilon is 0.300", "join from 0.0 to 5.0 s"):
         assert words in text
 
 
@@ -143,8 +135,7 @@ def test_calibration_is_drawn_from_three_groups_on(count):
 
 
 def test_no_title_repeats_the_one_before_and_every_table_has_a_name():
-    band = Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4)
-    text = page.render([kept(), kept(name="two")], [[band], ()])
+    text = page.render([kept(), kept(name="two")], ["", ""])
     titles = re.findall(r"<(?:h\d|caption|summary)>([^<]+)", text)
     assert [(one, other) for one, other in pairwise(titles) if one in other or other in one] == []
     assert not re.search("<table>(?!<caption>)", text)
@@ -152,7 +143,7 @@ def test_no_title_repeats_the_one_before_and_every_table_has_a_name():
 
 def test_headings_never_skip_a_level():
     for runs in ([kept()], [kept(), kept(name="two")]):
-        levels = Page(page.render(runs, [()] * len(runs))).headings
+        levels = Page(page.render(runs, [""] * len(runs))).headings
         assert levels[0] == 1
         assert levels.count(1) == 1
         assert all(after - before <= 1 for before, after in pairwise(levels))
@@ -203,7 +194,7 @@ def test_without_held_out_rows_the_summary_says_so_and_has_no_chart():
 def test_the_comparison_keeps_a_malicious_member_apart_from_one_that_follows_the_protocol():
     masked = masked_rounds.views(MASKED, [MASKED.group(20)])
     exchanged = [view("learner", 0.3), view("learner+1", 0.4), view("mates", 0.0)]
-    text = page.render([kept(changed(views=masked)), kept(changed(views=exchanged))], [(), ()])
+    text = page.render([kept(changed(views=masked)), kept(changed(views=exchanged))], ["", ""])
     assert "ε, learner and 1 malicious member</th><td>1.000 at δ 0</td><td>-</td>" in text
     assert "ε, learner and 1 member that follows the protocol</th><td>-</td><td>0.400" in text
 
@@ -329,7 +320,7 @@ def test_the_comparison_names_trusted_parties():
         return {"mechanism": {"kind": kind, "tolerated_loss": 0.05}, "exchange": {"kind": exchange}}
 
     runs = [kept(), kept(**sections("cluster_rr")), kept(**sections("resampling", "permute"))]
-    text = page.render(runs, [()] * 3)
+    text = page.render(runs, [""] * 3)
     row = re.search(r'<th scope="row">Trusted with true labels</th>(.*?)</tr>', text)[1]
     assert re.findall("<td>(.*?)</td>", row) == ["nobody", "a curator", "nobody; a shuffler has the changed labels"]
 

@@ -16,6 +16,7 @@ FLAGS = (
     "--no-first-run",
     "--disable-background-networking",
     "--disable-dev-shm-usage",
+    "--hide-scrollbars",  # as on a phone, they take no room
 )
 
 
@@ -83,6 +84,10 @@ class Tab:
             {"name": "prefers-reduced-motion", "value": motion},
         ]
         await self.call("Emulation.setEmulatedMedia", features=features)
+
+    async def press(self, key, code):
+        for kind in ("keyDown", "keyUp"):
+            await self.call("Input.dispatchKeyEvent", type=kind, key=key, code=key, windowsVirtualKeyCode=code)
 
     async def picture(self, path):
         await self.call("Page.bringToFront")  # a background tab might never be drawn
