@@ -1,12 +1,17 @@
 """How often the intervals of the odds ratios cover, and how wide they are beside those of randomized response.
 
     python benchmarks/effects.py invented
+    python benchmarks/effects.py far
     python benchmarks/effects.py real DIRECTORY
 
 ``invented`` draws new labels with known effects for every round. ``real`` reads the tables with two classes in a
 directory, as ``risk_models.py`` does. There the truth is what an ordinary logistic regression finds in the true labels
 of the same rows. That is generous, because an interval also allows for the chance in these labels, but real labels do
 not follow the model.
+
+``far`` multiplies one cell of each invented table by one of ``FACTORS``, at epsilon 1. The labels follow the right
+value, and the intervals of the *other* columns are counted apart. A table with a number from 1e150 on is refused, so
+such a cell is put only into the reports, where it tests the fit.
 
 Each table is played at three epsilons, in every way of ``WAYS``. *Stated* is the share of the effects that have a
 number. Of these, *covered* have the truth in their interval, and *reversed* exclude 1 on the wrong side. A *width* is
@@ -27,8 +32,10 @@ from scipy.special import expit
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.data.clustering import Floats
-from p2p_labeldp.experiment import PreparedRun, default_count, feature_odds, run_round, shares
+from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
+from p2p_labeldp.experiment import PreparedRun, default_count, run_round, shares
 from p2p_labeldp.experiment.guarantees import guarantees_of
+from p2p_labeldp.results import feature_odds
 from p2p_labeldp.results.effects import Effects
 
 EPSILONS = (0.5, 1.0, 2.0)
@@ -42,6 +49,7 @@ WAYS: dict[str, dict[str, Any]] = {
     "masked counts": {"mechanism": {"kind": "masked_counts"}},
     "flipping alone": {"mechanism": {"kind": "uniform_rr"}},
 }
+FACTORS = (3, 10, -10, 100, 1e4, -1e8, 1e100, -1e300, 1e300)
 REAL = {
     "flchain": ("died", ""),
     "thyroid": ("hypothyroid", ""),
@@ -93,16 +101,18 @@ def prepare(table: pd.DataFrame, label: str, epsilon: float, way: str) -> Prepar
         return experiment.prepare(chosen, engine="population", seed=0)
 
 
-def effects_of(prepared: PreparedRun, labels: np.ndarray, seed: int) -> Effects:
-    """Plays a round with these labels in the prepared clusters. It trains no model, which would take longer."""
+def effects_of(prepared: PreparedRun, labels: np.ndarray, seed: int, features: Floats | None = None) -> Effects:
+    """Plays a round with these labels in the prepared clusters. It trains no model, which would take longer.
+
+    The reports get the ``features``, if any are given.
+    """
     assert prepared.reading is not None
     again = replace(prepared, study=replace(prepared.local_round, labels=labels.astype(np.uint8), seed=seed))
     played = run_round.play(again, experiment.NoProgress())
     guarantees = guarantees_of(again, played.rosters, played.counted, needs_all_views=False)
     counts = shares.counts_of(again.config, played, guarantees, num_classes=2, prepared=again)
-    effects = feature_odds.of_round(played.noisy, counts, prepared.reading.classes, prepared.reading.columns)
-    assert effects is not None
-    return effects
+    noisy = played.noisy if features is None else replace(played.noisy, features=features[list(played.noisy.peers)])
+    return feature_odds.of_two_classes(noisy, counts, prepared.reading.classes, prepared.reading.columns)
 
 
 def ordinary_fit(features: Floats, labels: np.ndarray) -> Floats:
@@ -136,19 +146,49 @@ def rounds(name: str, table: pd.DataFrame, label: str, trials: int) -> Iterator[
             if name in INVENTED:
                 risks = expit(intercept + split.train_features @ coefficients)
                 labels = np.random.default_rng([1, seed]).random(len(risks)) < risks
-            effects = effects_of(prepared, labels, seed)
-            sign = 1 if effects.label == split.label_space.classes[1] else -1
-            for one in effects.features:
-                true = sign * (truth[one.feature] - truth.get(one.compared_with or "", 0.0)) * (one.unit or 1)
-                low, high = np.log(one.interval or (np.nan, np.nan))
-                setting = {"table": name, "epsilon": epsilon, "way": way, "feature": one.feature}
-                yield setting | {"true": true, "low": low, "high": high}
+            setting = {"table": name, "epsilon": epsilon, "way": way}
+            yield from (setting | one for one in with_truth(effects_of(prepared, labels, seed), truth, prepared))
 
 
-def summarise(found: pd.DataFrame) -> None:
-    """Prints the coverage by setting, by table and for the worst features, and the widths at epsilon 1."""
+def rounds_with_far_cell(name: str, trials: int) -> Iterator[dict[str, Any]]:
+    """Like ``rounds``, for an invented table in which the columns of numbers take turns to have a far cell."""
+    people, intercept, known = INVENTED[name]
+    table = invent(name, people)
+    columns = itertools.cycle(table.columns.intersection(["age", "bmi", "marker", "smoker"]))
+    seeds = itertools.count(people)
+    for way, factor in itertools.product(WAYS, FACTORS):
+        column = next(columns)
+        row = table.index[table[column] >= table[column].mean()][0]
+        right = float(table.loc[row, column])
+        far = right * factor
+        cell = far if abs(far) < MAX_NUMBER else right
+        prepared = prepare(table.assign(**{column: table[column].mask(table.index == row, cell)}), "label", 1.0, way)
+        names = prepared.split.feature_names or ()
+        true_features, reported = prepared.split.train_features.copy(), prepared.split.train_features.copy()
+        place = np.abs(reported[:, names.index(column)] - cell).argmin(), names.index(column)
+        true_features[place], reported[place] = right, far
+        truth = {feature: known.get(feature, 0.0) for feature in names}
+        risks = expit(intercept + true_features @ list(truth.values()))
+        for seed in itertools.islice(seeds, trials):
+            effects = effects_of(prepared, np.random.default_rng([1, seed]).random(people) < risks, seed, reported)
+            for one in with_truth(effects, truth, prepared):
+                which = "the far cell's" if one["feature"] == column else "other"
+                yield one | {"table": name, "way": way, "factor": f"{factor:g}", "column": which}
+
+
+def with_truth(effects: Effects, truth: dict[str, float], prepared: PreparedRun) -> Iterator[dict[str, Any]]:
+    """Yields the interval and the truth of each effect, in log odds."""
+    sign = 1 if effects.label == prepared.split.label_space.classes[1] else -1
+    for one in effects.features:
+        true = sign * (truth[one.feature] - truth.get(one.compared_with or "", 0.0)) * (one.unit or 1)
+        low, high = np.log(one.interval or (np.nan, np.nan))
+        yield {"feature": one.feature, "true": true, "low": low, "high": high}
+
+
+def judged(found: pd.DataFrame) -> pd.DataFrame:
+    """Adds whether each effect is stated, covered and reversed, and its width."""
     is_stated = found.low.notna()
-    found = found.assign(
+    return found.assign(
         stated=is_stated,
         covered=((found.low <= found.true) & (found.true <= found.high)).where(is_stated).astype(float),
         reversed=((found.low > 0) & (found.true < 0) | (found.high < 0) & (found.true > 0))
@@ -156,9 +196,27 @@ def summarise(found: pd.DataFrame) -> None:
         .astype(float),
         width=(found.high - found.low) / 2,
     )
+
+
+def percentages(found: pd.DataFrame, keys: list[str]) -> pd.DataFrame:
+    """Returns the shares of the ``judged`` effects, and the number of intervals."""
+    groups = found.groupby(keys, sort=False)
+    return (100 * groups[["stated", "covered", "reversed"]].mean()).assign(intervals=groups.stated.sum())
+
+
+def summarise_far(found: pd.DataFrame) -> None:
+    """Prints the coverage in both kinds of column, and that of the other columns by factor, way and table."""
+    found = judged(found)
+    print(percentages(found, ["column"]).round(1).to_string(), end="\n\n")
+    for key in ("factor", "way", "table"):
+        print(percentages(found[found.column == "other"], [key]).round(1).to_string(), end="\n\n")
+
+
+def summarise(found: pd.DataFrame) -> None:
+    """Prints the coverage by setting, by table and for the worst features, and the widths at epsilon 1."""
+    found = judged(found)
     for keys in (["way", "epsilon"], ["table"], ["table", "way", "epsilon"], ["table", "feature"]):
-        groups = found.groupby(keys, sort=False)
-        figures = (100 * groups[["stated", "covered", "reversed"]].mean()).assign(intervals=groups.stated.sum())
+        figures = percentages(found, keys)
         if keys[0] == "table" and keys[1:]:
             figures = figures[figures.intervals >= 50]
             print(f"The lowest of {len(figures)} with at least 50 intervals:")
@@ -176,16 +234,21 @@ def summarise(found: pd.DataFrame) -> None:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("data", choices=["invented", "real"])
+    parser.add_argument("data", choices=["invented", "far", "real"])
     parser.add_argument("directory", nargs="?", type=Path, default=Path())
-    parser.add_argument("--trials", type=int, help="rounds for each table and setting; by default 30, or 10 if real")
+    parser.add_argument(
+        "--trials", type=int, help="rounds for each table and setting; by default 30 if invented, or 10"
+    )
     arguments = parser.parse_args()
     rows: list[dict[str, Any]] = []
     if arguments.data == "invented":
         for name, (people, _, _) in INVENTED.items():
             rows += rounds(name, invent(name, people), "label", arguments.trials or 30)
+    elif arguments.data == "far":
+        for name in INVENTED:
+            rows += rounds_with_far_cell(name, arguments.trials or 10)
     else:
         for name, (label, columns) in REAL.items():
             whole = pd.read_csv(arguments.directory / f"{name.partition(',')[0]}.csv.gz", dtype=str)
             rows += rounds(name, whole[[*columns.split(), label]] if columns else whole, label, arguments.trials or 10)
-    summarise(pd.DataFrame(rows))
+    (summarise_far if arguments.data == "far" else summarise)(pd.DataFrame(rows))

@@ -32,7 +32,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.config.origins import with_value
 from p2p_labeldp.data.clustering import Clustered, Clustering, Floats
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.experiment import PreparedRun, default_count, mixed_columns, run_round, training
+from p2p_labeldp.experiment import PreparedRun, default_count, effects_note, run_round, training
 from p2p_labeldp.experiment.real_round import public_round
 from p2p_labeldp.results import separation
 
@@ -121,7 +121,7 @@ def sample(directory: Path) -> None:
         for per_cluster in (0.2, 0.5, 1, 2, 3, 5, 10):
             rows = people[: max(round(per_cluster * len(people) / 50), 3)]
             fitted = Clustering.from_payload(public_round.of_features(settings, rows, reading, suggest=True).clustering)
-            invented = mixed_columns.invent_people(rows, reading.columns)
+            invented = effects_note.invent_people(rows, reading.columns)
             truth, *estimates = (
                 separation.of_columns(one, fitted.assign(one), reading.columns) for one in (people, rows, invented)
             )

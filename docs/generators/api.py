@@ -24,8 +24,8 @@ names, also in `settings`. A number of low precision means the decimal that it p
 One value can stand for a list of sizes, colluders or contacts, but give `classes` as a list. An argument that has no
 effect gets a `UserWarning` with its name, and so do a column that the model does not use and rows without a label.
 
-The note on [columns that the clusters mix](../guide/tables.md#columns-that-the-clusters-mix) is not a warning. It goes
-once to the logger `p2p_labeldp.experiment.mixed_columns`, which prints it unless you raise its level to `ERROR`.
+The note on [a round with few effects](../guide/tables.md#columns-that-the-clusters-mix) is not a warning. It goes
+once to `logging.getLogger("p2p_labeldp.experiment.mixed_columns")`, which prints it unless its level is `ERROR`.
 
 The results of `simulate`, `open_round` and `federate` have their classes in the order of `np.unique(y)`, or in that of
 your `classes`. Other libraries assume sorted ones, so a result with unsorted classes refuses `predict_proba`. Its

@@ -79,8 +79,8 @@ class LabelDeployment(DeploymentKind):
             config = _choose_contacts_and_clusters(source, shard_count.platform, brief=not options.verbose)
             plan = _plan_labels(options, source, config, shard_count)
         table_notes.say_columns(config, brief=not options.verbose)
-        if plan.mixing:
-            note(plan.mixing)
+        if plan.few_effects:
+            note(plan.few_effects)
         note_shards(shard_count, plan)
         return Planned(plan, config, plan.public_round or source.resolved.source.as_toml(), self)
 

@@ -4,6 +4,7 @@
 - ``column_roles``: which columns of such a table become public, and the line that says so
 - ``labels``: the list of classes, and one peer's example; ``class_lists`` has the list as a command takes it
 - ``class_types``: the values of the classes, such as 10 for the name "10", which a saved model keeps
+- ``far_values``: bounds the values that would upset the scale of their feature, for clusters, models and effects
 - ``clustering``: the public rule that gives each peer its cluster; ``feature_scaling`` chooses its mean and scale
 - ``kmeans_clusters``: a given number of clusters; ``given_clusters`` expresses those of a user in the same form
 - ``sized_clusters``: clusters of a given size, whose ``centre_search`` uses ``equal_parts`` and ``borders``

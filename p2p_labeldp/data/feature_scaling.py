@@ -7,6 +7,7 @@ depend only on the rows, and not on any search. So they also tell whether signed
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data import far_values
 from p2p_labeldp.data.clustering import Clustering, Floats
 
 _MIN_MARKED_SHARE = 0.2
@@ -15,6 +16,16 @@ _MIN_MARKED_SHARE = 0.2
 
 def mean_and_scale(rows: Floats, *, rescale: bool = True) -> tuple[Floats, Floats]:
     """Returns the ``mean`` and ``scale`` of a ``Clustering`` of these rows. Without ``rescale``, every scale is 1."""
+    return of_bounded(rows_to_fit(rows, rescale=rescale), rescale=rescale)
+
+
+def rows_to_fit(rows: Floats, *, rescale: bool) -> Floats:
+    """Returns the rows with their far values bounded. Features that share a scale, such as pixels, have none."""
+    return far_values.bounded(rows) if rescale else rows
+
+
+def of_bounded(rows: Floats, *, rescale: bool) -> tuple[Floats, Floats]:
+    """Like ``mean_and_scale``, for the result of ``rows_to_fit``."""
     mean = rows.mean(axis=0)
     if not rescale:
         return mean, np.ones_like(mean)
@@ -47,7 +58,8 @@ def is_fitted_to(fitted: Clustering, features: Floats, *, rescale: bool = True) 
     """Returns whether a clustering has the mean and the scale of these rows, apart from rounding."""
     if features.shape[1] != fitted.dimension:
         return False
-    return not differing_features(*mean_and_scale(features, rescale=rescale), fitted.mean, fitted.scale).any()
+    ways = (mean_and_scale, of_bounded)  # migration: up to 0.17.0, a learner signed the scale of unbounded rows
+    return not all(differing_features(*way(features, rescale=rescale), fitted.mean, fitted.scale).any() for way in ways)
 
 
 def differing_features(

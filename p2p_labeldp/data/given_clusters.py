@@ -12,7 +12,7 @@ from dataclasses import replace
 import numpy as np
 
 from p2p_labeldp.data.clustering import Clustering, Floats, Ids, standardise
-from p2p_labeldp.data.feature_scaling import mean_and_scale
+from p2p_labeldp.data.feature_scaling import of_bounded, rows_to_fit
 from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording, with_options
 
@@ -26,7 +26,8 @@ _POPULATION = with_options("{}", "--engine population")
 def by_means(rows: Floats, clusters: Ids, *, rescale: bool = True) -> Clustering:
     """Returns the clustering whose centroids are the means of the ``clusters``, which are numbered without a gap."""
     width = rows.shape[1]
-    mean, scale = mean_and_scale(rows) if rescale else (np.zeros(width), np.ones(width))
+    rows = rows_to_fit(rows, rescale=rescale)
+    mean, scale = of_bounded(rows, rescale=True) if rescale else (np.zeros(width), np.ones(width))
     sizes = np.bincount(clusters)
     sums = np.stack([np.bincount(clusters, weights=column) for column in rows.T], axis=1)
     centroids = standardise(sums / sizes[:, None], mean, scale)

@@ -16,6 +16,9 @@ from p2p_labeldp.data.equal_parts import Points
 
 _TYPICAL_ROWS = 500  # that give the origin and the unit of the search
 _FARTHEST = 1e4  # in this unit; a row beyond it is searched as if it were there
+_OUT_OF_REACH = 5e3
+"""Standard deviations, which only a far value has. The search cannot tell which cluster a peer with such a value will
+find, so no cluster counts on it."""
 _STEPS_PER_UNIT = 2.0**33
 """Near the origin, single precision has ever finer steps. But the search cannot use finer ones than these."""
 _ROUNDING = 32 * float(np.finfo(np.float64).eps)  # the relative error that a few operations on a value can leave
@@ -31,7 +34,7 @@ class JoinedRows:
         mean: With ``scale``, it standardises a row, as in a ``Clustering``.
         scale: See ``mean``.
         origin: A point p stands for the standardised row ``origin + unit * p``.
-        unit: The distance of a typical row from the origin. One extreme value squeezes all other standardised values
+        unit: The distance of a typical row from the origin. Extreme values can squeeze all other standardised values
             together, and single precision could otherwise not tell them apart.
         has_raised_unit: Whether the typical rows differ only by rounding, so that the others have given the unit.
     """
@@ -49,6 +52,9 @@ def joined(features: Floats, *, size: int, rescale: bool = True) -> JoinedRows:
     """Returns the points for clusters of ``size`` rows. ``rescale`` is as for ``feature_scaling.mean_and_scale``."""
     mean, scale = feature_scaling.mean_and_scale(features, rescale=rescale)
     rows = standardise(features, mean, scale)
+    if rescale and max(rows.max(), -rows.min()) > _OUT_OF_REACH:
+        is_in_reach = np.abs(rows).max(axis=1) <= _OUT_OF_REACH
+        rows = rows[is_in_reach] if is_in_reach.sum() >= size else rows.clip(-_OUT_OF_REACH, _OUT_OF_REACH)
     first, repeats = copies.distinct_rows(rows)
     sample = rows[first[:: 1 + len(first) // _TYPICAL_ROWS]]
     origin = np.median(sample, axis=0)

@@ -25,7 +25,7 @@ from p2p_labeldp.data.clustering import (
     nearest_centroids,
     standardise,
 )
-from p2p_labeldp.data.feature_scaling import is_fitted_to, mean_and_scale
+from p2p_labeldp.data.feature_scaling import is_fitted_to, of_bounded, rows_to_fit
 from p2p_labeldp.data.thread_limit import one_thread
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
@@ -69,12 +69,14 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
                 f"{value} given; it must be from 1 to {len(rows)}, the number of rows", field=field
             )
 
-    mean, scale = mean_and_scale(rows, rescale=rescale)
-    standardised = standardise(rows, mean, scale)
+    bounded = rows_to_fit(rows, rescale=rescale)
+    mean, scale = of_bounded(bounded, rescale=rescale)
+    standardised = standardise(bounded, mean, scale)
     kmeans_seed = randomness.generator_seed(seed, Stream.DATA, 1)
     centroids = _fit_centroids(standardised, count, kmeans_seed)
 
-    nearest = nearest_centroids(standardised, centroids)
+    # A peer finds its cluster with its own values, also if one is far.
+    nearest = nearest_centroids(standardised if bounded is rows else standardise(rows, mean, scale), centroids)
     sizes = np.bincount(nearest, minlength=count)
     cluster_of_centroid = merge_small_clusters(centroids, sizes, minimum_size)
     clustering = Clustering(mean=mean, scale=scale, centroids=centroids, cluster_of_centroid=cluster_of_centroid)

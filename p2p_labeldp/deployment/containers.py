@@ -47,7 +47,7 @@ class DeploymentPlan:
         guarantee: What the limits of the peers guarantee in a round of labels, whichever rosters the learner signs.
         remark: Why the clusters are much larger than the user asked for, if they are.
         equal_size: A ``clusters.size`` that would save calls; None if there is none.
-        mixing: The note on the columns that the clusters mix, if there are any.
+        few_effects: The note that the round can estimate few effects, if that is so.
         about_margin: How closely the round will show the share of each class, unless a warning says so.
     """
 
@@ -68,7 +68,7 @@ class DeploymentPlan:
     guarantee: PeerGuarantee | None = None
     remark: str = ""
     equal_size: int | None = None
-    mixing: str = ""
+    few_effects: str = ""
     about_margin: str = ""
 
     @property

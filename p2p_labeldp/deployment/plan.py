@@ -33,8 +33,8 @@ from p2p_labeldp.experiment import (
     cluster_remarks,
     config_checks,
     division,
+    effects_note,
     fitted_clusters,
-    mixed_columns,
     planned_margin,
     preparation,
     release_check,
@@ -135,7 +135,7 @@ def make(
         guarantee=peer_limits.guarantee_of(limits),
         remark=str(prepared.division_note or cluster_remarks.of_round(prepared, count_is_given=count_is_given)),
         equal_size=suggested_clusters.size_to_save_calls(prepared.config, prepared.split, smallest),
-        mixing=mixed_columns.of_round(prepared),
+        few_effects=effects_note.of_round(prepared),
     )
 
 

@@ -25,7 +25,8 @@ Before a round:
 - ``release_check``: the check before any label is released; ``repeat_check`` compares a repeat with its saved run
 - ``early_warnings``: the warnings of a result that are known before its round
 - ``smallest_roster``: the size that decides delta, also where chance decides the sizes
-- ``mixed_columns``: names the columns whose effect the model can miss; ``finer_clusters``: a size that would help
+- ``effects_note``: says that a round can estimate few effects; ``effect_forecast`` finds that out, and tries remedies
+- ``logged_notes``: how such a note reaches a Python caller
 - ``quicker_engine``: says that arrays are quicker, before long rounds of real peers that only leave
 - ``suggested_clusters``: chooses the number of clusters for a table; ``default_count`` says when a configuration gets
   that number
@@ -41,7 +42,6 @@ The round and its result:
 - ``training``: chooses how the model is trained; ``judging``: tests it on the held-out rows, with noise
 - ``single_cluster``: explains why one cluster gives no useful model
 - ``shares``: the share of each class, also by the ``unmixed_columns``; ``planned_margin``: its margin, in advance
-- ``feature_odds``: the odds ratio of each feature
 """
 
 from p2p_labeldp.engines.processes import check_engine

@@ -9,6 +9,7 @@ import numpy.typing as npt
 from scipy.special import expit
 
 from p2p_labeldp import randomness
+from p2p_labeldp.data import far_values
 from p2p_labeldp.events import Accepted, Counted, Ended, Event, Outcome
 from p2p_labeldp.learning import from_sums
 from p2p_labeldp.learning.corrected_loss import soft_targets
@@ -132,6 +133,7 @@ def model_labels(
 ) -> Integers:
     """Fits a linear model to noisy per-class feature sums, and returns its predicted label for each peer. Any other
     model can be trained on these labels."""
+    features = far_values.bounded(features)
     scale = features.std(axis=0)
     rows = to_integers((features - features.mean(axis=0)) / np.where(scale > 1e-12, scale, 1.0))
     return np.asarray((rows @ weights(mechanism, rows, labels, seed=seed).T).argmax(axis=1))

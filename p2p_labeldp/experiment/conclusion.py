@@ -5,28 +5,32 @@ source of a round can know it, add it to ``OriginFields`` instead. The type chec
 give it. ``CONTRIBUTING.md`` has the whole recipe.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, TypedDict
 
 import msgspec
 
 from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.data import far_values, user_tables
 from p2p_labeldp.data.column_roles import ColumnRoles
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading
 from p2p_labeldp.events import Accepted, Ended, Event
-from p2p_labeldp.experiment import feature_odds, judging, mixed_columns, shares, training
+from p2p_labeldp.experiment import judging, shares, training
 from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.judging import Judgement
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.results import adversaries, gossip_spread, separation
+from p2p_labeldp.mechanisms import kinds, masked_counts
+from p2p_labeldp.results import adversaries, feature_odds, gossip_spread, separation
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.versions import versions
 
 _Stopwatch = Callable[[], dict[str, float]]
+_MIXING = (kinds.RESAMPLING, masked_counts.KIND.key)  # their output depends only on each cluster's classes
 _WITHOUT_ROWS = Judgement(Accuracy(private=None, non_private=None, majority=None), None)
 
 
@@ -77,8 +81,10 @@ def conclude(
     if learner is not None and exact is not None and exact.non_private is not None:
         learner = msgspec.structs.replace(learner, baseline_converged=baseline_fits.converged)
     counts = shares.counts_of(config, played, guarantees, num_classes=len(label_space), prepared=prepared)
-    columns = reading.columns if reading else mixed_columns.plain_columns(noisy.names, noisy.features.shape[1])
-    effects = feature_odds.of_round(noisy, counts, label_space.classes, columns)
+    columns = reading.columns if reading else feature_odds.plain_columns(noisy.names, noisy.features.shape[1])
+    effects = (
+        feature_odds.of_two_classes(noisy, counts, label_space.classes, columns) if len(label_space) == 2 else None
+    )
     class_shares = shares.of_round(
         counts,
         noisy,
@@ -91,6 +97,10 @@ def conclude(
     last_report = _last_time(played, Accepted)
     times = seconds()
     accuracy, verdict = _judge(plan, model, noisy, guarantees, seed=origin["seed"])
+    far = _far_values(noisy)
+    if far:
+        origin = origin.copy()
+        origin["notes"] = [*origin["notes"], far_values.note(far)]
     result = Result(
         **origin,
         **guarantees,
@@ -107,8 +117,9 @@ def conclude(
         accuracy=exact or accuracy,
         learner=learner,
         verdict=verdict,
-        separation=_separation(plan, noisy),
+        separation=_separation(plan, noisy, columns),
         effects=effects,
+        far_values=far,
         gossip=_gossip(prepared, played, is_deployed=is_deployed) if prepared else None,
         unverified=prepared is not None and not prepared.split.verified,
         mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
@@ -118,10 +129,16 @@ def conclude(
     return result, model
 
 
-def _separation(plan: TrainingPlan, noisy: NoisyReports) -> dict[str, float]:
+def _far_values(noisy: NoisyReports) -> dict[str, int]:
+    counts = far_values.bounds_of(noisy.features).are_far(noisy.features).sum(axis=0).tolist()
+    return {noisy.names[place] if noisy.names else f"x{place}": count for place, count in enumerate(counts) if count}
+
+
+def _separation(plan: TrainingPlan, noisy: NoisyReports, columns: Sequence[ColumnReading]) -> dict[str, float]:
     """Measures the people who have reported, because a real learner's own rows can be invented."""
-    of_study = plan.reading.columns if plan.reading else ()
-    columns = mixed_columns.columns_of(plan.prepared) if plan.prepared else of_study
+    prepared = plan.prepared
+    if prepared is not None and (prepared.kind.key not in _MIXING or prepared.split.name != user_tables.NAME):
+        return {}
     return separation.of_columns(noisy.features, noisy.clusters, columns)
 
 

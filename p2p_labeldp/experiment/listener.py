@@ -15,7 +15,7 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.data.user_tables import Finding, UserTable, second_header
 from p2p_labeldp.data.user_tables.findings import DISCLOSURE, left_out_warnings, unlabelled_warnings
 from p2p_labeldp.errors import warn_caller
-from p2p_labeldp.experiment import mixed_columns
+from p2p_labeldp.experiment import logged_notes
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.learning import convergence
@@ -52,7 +52,7 @@ class JobListener:
 
     def note(self, text: str) -> None:
         """Hears a fact about the round that needs no action."""
-        mixed_columns.log(text)
+        logged_notes.log(text)
 
     def step(self, text: str) -> AbstractContextManager[JobStep]:
         """Hears that the work in the block can take long."""

@@ -5,7 +5,6 @@ of a masked sum. Nothing here reads more than the mechanism's output, public fea
 cost no privacy. ``results.share_intervals`` has the statistics.
 """
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TypedDict
 
@@ -20,14 +19,13 @@ from p2p_labeldp.experiment.guarantees import Guarantees
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.experiment.unmixed_columns import ClustersByValue, unmixed_features
-from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
+from p2p_labeldp.mechanisms import no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.results import cluster_counts
 from p2p_labeldp.results.class_shares import ClassShare, ShareSurvey, ValueShares
-from p2p_labeldp.results.masked_rounds import group_of
-from p2p_labeldp.results.result import ClusterResult, NoisyReports
+from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.share_intervals import NoisyCounts, ReportCounts
 
-_KINDS = (kinds.RESAMPLING, uniform_rr.KIND.key, masked_counts.KIND.key, no_privacy.KIND.key)
 _MAX_GROUPS = 100  # that get shares of their own
 _LEAST_REPORTING = 1 / 3  # of each pool of a real round; fewer reports can agree on a value by chance
 
@@ -46,13 +44,13 @@ def counts_of(
     """Returns the counts of the clusters with a report; None without any, or if the mechanism's bias is not known."""
     noisy = played.noisy
     kind = prepared.kind.key if prepared else config.mechanism.kind
-    if kind not in _KINDS or not len(noisy.labels):
+    if kind not in cluster_counts.KINDS or not len(noisy.labels):
         return None
-    by_id = {cluster.id: cluster for cluster in guarantees["clusters"]}
-    clusters = [by_id[cluster] for cluster in np.flatnonzero(np.bincount(noisy.clusters)).tolist()]
+    clusters = guarantees["clusters"]
     if prepared and isinstance(prepared.mechanism, MaskedCounts):
-        return _noisy_counts(prepared.mechanism, noisy, clusters, guarantees["groups"])
-    return _report_counts(played, clusters, num_classes, is_resampled=config.resamples)
+        return cluster_counts.of_masked_counts(noisy, clusters, guarantees["groups"], prepared.mechanism)
+    pools = _pool_sizes(played)
+    return cluster_counts.of_reports(noisy, clusters, pools, num_classes=num_classes, is_resampled=config.resamples)
 
 
 def of_round(
@@ -96,22 +94,6 @@ def _overall(counts: ReportCounts | NoisyCounts, noisy: NoisyReports, classes: S
     return survey.shares(noisy.labels, classes)
 
 
-def _report_counts(
-    played: RoundResult, clusters: Sequence[ClusterResult], num_classes: int, *, is_resampled: bool
-) -> ReportCounts:
-    ids = [cluster.id for cluster in clusters]
-    cells = played.noisy.clusters * num_classes + played.noisy.labels
-    counts = np.bincount(cells, minlength=(ids[-1] + 1) * num_classes).reshape(-1, num_classes)[ids]
-    pools = _pool_sizes(played)
-    members = np.array([pools.get(cluster.id, cluster.size) for cluster in clusters])
-    return ReportCounts(
-        counts=counts,
-        members=members if is_resampled else counts.sum(axis=1),
-        flips=np.array([cluster.flip_probability for cluster in clusters]),
-        is_resampled=is_resampled,
-    )
-
-
 def _pool_sizes(played: RoundResult) -> dict[int, int]:
     sizes = dict(enumerate(played.pool_sizes))
     for event in played.events:
@@ -120,26 +102,6 @@ def _pool_sizes(played: RoundResult) -> dict[int, int]:
         elif isinstance(event, Settled) and event.agreed:  # a study has one pool of sites, and so only this event
             sizes[event.cluster] = event.best_pool
     return {cluster: size for cluster, size in sizes.items() if size}
-
-
-def _noisy_counts(
-    mechanism: MaskedCounts, noisy: NoisyReports, clusters: Sequence[ClusterResult], groups: Sequence[ClusterResult]
-) -> NoisyCounts:
-    """Each summed member of a group has added a share of the noise to the counts of all clusters of that group."""
-    assert noisy.counts is not None
-    group_sizes = {group.id: group.size for group in groups or clusters}
-    if not groups and mechanism.is_one_group(len(noisy.labels)):  # the population engine has no rosters
-        group_sizes = {0: len(noisy.labels)}
-    summed: Counter[int] = Counter()
-    for cluster in clusters:
-        summed[group_of(cluster.id, group_sizes)] += cluster.size
-    shapes = {group: members / mechanism.group(group_sizes[group]).honest for group, members in summed.items()}
-    return NoisyCounts(
-        counts=noisy.counts[[cluster.id for cluster in clusters]],
-        members=np.array([cluster.size for cluster in clusters]),
-        shapes=np.array([shapes[group_of(cluster.id, group_sizes)] for cluster in clusters]),
-        scale=float(mechanism.noise_scale),
-    )
 
 
 def _unmixed_values(

@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data import far_values
 from p2p_labeldp.learning.scaling import fitted_scaler, training_rows
 from p2p_labeldp.user_io.hidden_warnings import hiding
 
@@ -22,9 +23,9 @@ Ids = npt.NDArray[np.int64]
 
 
 def mean_rows(features: Floats, clusters: Ids) -> Floats:
-    """Returns the mean row of each row's cluster, shape (n, d)."""
+    """Returns the mean row of each row's cluster, shape (n, d). Far values are bounded first."""
     _, group, sizes = np.unique(clusters, return_inverse=True, return_counts=True)
-    return np.asarray((_sums(features, group) / sizes[:, None])[group])
+    return np.asarray((_sums(far_values.bounded(features), group) / sizes[:, None])[group])
 
 
 def fit(model: Any, features: Floats, labels: npt.NDArray[Any], clusters: Ids, *, shares: Floats | None = None) -> Any:

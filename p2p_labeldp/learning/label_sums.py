@@ -15,6 +15,7 @@ from scipy.special import expit
 
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.learning.terms import Floats
+from p2p_labeldp.mechanisms.group_totals import GroupTotals, resampling_variance
 
 Integers = npt.NDArray[np.integer[Any]]
 
@@ -54,24 +55,16 @@ class LabelSums:
 
     @classmethod
     def of_reports(cls, clusters: Integers, labels: Integers, flips: Floats | float) -> LabelSums:
-        """Describes resampled reports, with one flip probability for each or for all. A row that reports its own
-        label is a cluster of one."""
-        _, first, groups, sizes = np.unique(clusters, return_index=True, return_inverse=True, return_counts=True)
-        flip = np.minimum(np.broadcast_to(flips, len(labels))[first], 0.4999)  # at 1/2, the variance is infinite
-        return cls(
-            weights=_members(groups),
-            totals=(np.bincount(groups, labels) - sizes * flip) / (1 - 2 * flip),
-            variance=sizes * flip * (1 - flip) / (1 - 2 * flip) ** 2,
-            flips=flip,
-            groups=groups,
-        )
+        """Returns ``GroupTotals.of_reports`` in this form."""
+        sums = GroupTotals.of_reports(clusters, labels, flips)
+        weights = _members(sums.groups)
+        return cls(weights=weights, totals=sums.totals, variance=sums.variance, flips=sums.flips, groups=sums.groups)
 
     @classmethod
     def of_counts(cls, clusters: Integers, counts: Integers, variance: Floats | float) -> LabelSums:
-        """Describes noisy counts of all classes, shape (C, 2). Not every counted member needs to have a row."""
-        present, groups, sizes = np.unique(clusters, return_inverse=True, return_counts=True)
-        share = sizes / np.maximum(counts[present].sum(axis=1), sizes)
-        return cls(weights=_members(groups), totals=share * counts[present, 1], variance=variance)
+        """Returns ``GroupTotals.of_counts`` in this form."""
+        sums = GroupTotals.of_counts(clusters, counts, variance)
+        return cls(weights=_members(sums.groups), totals=sums.totals, variance=variance)
 
     def prior_weight(self, odds: Floats) -> float:
         """Returns the factor by which to strengthen the priors of a model that gives the rows these log ``odds``.
@@ -105,7 +98,7 @@ class LabelSums:
         length = 1.0
         for turn in range(_MOST_STEPS):
             risks = expit(odds)
-            slopes, precision = self.slopes_and_precision(terms, risks)
+            slopes, precision = self._slopes_and_precision(terms, risks)
             misfit = self.totals - self.weights @ risks
             weighted = precision @ slopes
             covariance = np.linalg.inv(slopes.T @ weighted + np.diag(1 / priors))
@@ -135,22 +128,12 @@ class LabelSums:
             convergence.report()
         return beta
 
-    def slopes_and_precision(self, terms: Floats, risks: Floats, reporting: Floats | float = 1.0) -> tuple[Floats, Any]:
-        """Returns the derivatives of the expected totals by intercept and coefficients, and the inverse of V.
-
-        ``reporting`` is the share of each group's pool that has a row. With a larger pool, fewer reports share one
-        member's flipped label, but the mean risk of the rows is no longer that of the pool.
-        """
+    def _slopes_and_precision(self, terms: Floats, risks: Floats) -> tuple[Floats, Any]:
+        """Returns the derivatives of the expected totals by intercept and coefficients, and the inverse of V."""
         spread = np.maximum(risks * (1 - risks), 1e-9)
         noise = np.broadcast_to(self.variance, len(self.totals))
         if self.flips is not None:
-            sizes = self.weights.sum(axis=1)
-            kept = 1 - 2 * self.flips
-            reported = self.flips + kept * (self.weights @ risks) / sizes
-            noise = noise + (sizes - 1) * reporting * reported * (1 - reported) / kept**2
-        if np.any(reporting < 1):
-            within = self.weights @ risks**2 - (self.weights @ risks) ** 2 / self.weights.sum(axis=1)
-            noise = noise + 2 * (1 - reporting) * np.maximum(within, 0.0)
+            noise = noise + resampling_variance(self.weights.sum(axis=1), self.flips, self.weights @ risks)
         labels = self.weights @ spread
         if not isinstance(self.weights, np.ndarray):
             slopes = sparse.csc_array((spread, self.weights.indices, self.weights.indptr)) @ terms

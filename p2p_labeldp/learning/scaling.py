@@ -13,10 +13,10 @@ _FARTHEST = 1e15  # standard deviations; its square still fits the single precis
 
 
 def new_scaler() -> Any:
-    """Returns a ``StandardScaler`` that gives arrays, even if ``sklearn.set_config`` asks for data frames."""
-    from sklearn.preprocessing import StandardScaler
+    """Returns a ``BoundedScaler`` that gives arrays, even if ``sklearn.set_config`` asks for data frames."""
+    from p2p_labeldp.learning.bounded_scaler import BoundedScaler
 
-    return StandardScaler().set_output(transform="default")
+    return BoundedScaler().set_output(transform="default")
 
 
 def fitted_scaler(features: Floats) -> Any:

@@ -14,6 +14,7 @@ For all labels at once, with the interface ``LabelMechanism`` in ``interface``:
 Parts of several mechanisms:
 
 - ``discrete_laplace``, ``rounded_gaussian``: exact noise for integers
+- ``group_totals``: the number of ones in each cluster, as reports or noisy counts estimate it
 - ``noise_grid``: releases real numbers with exact Gaussian noise
 - ``probability_floor``, ``redraw``, ``log_odds``: distributions, channels and rare events
 """

@@ -11,8 +11,10 @@
 - ``leading_score``: which score judges a model in every command, and when its accuracy would mislead
 - ``class_shares``: the share of each class in one cluster; ``share_intervals``: in several, and from masked counts
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
-- ``effects``: the odds ratio of each feature; ``separation``: how well the clusters separate each column
+- ``cluster_counts``: the reported classes of each cluster, from which shares and effects are estimated
+- ``effects``: the odds ratio of each feature, which ``feature_odds`` estimates with the fit of ``log_odds_ratios``
 - ``effect_lists``: the clearest odds ratios and their short names, for an output without room for all
+- ``separation``: how well the clusters separate each column
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
 - ``missing_reports``: why a real learner has no report of a member, and why that shows no selection
 - ``turnout``: who reported or fell silent and why clusters were lost, as far as the learner knows

@@ -1,4 +1,4 @@
-"""The odds ratios of a round with two classes, as a result has them. ``experiment.feature_odds`` computes them."""
+"""The odds ratios of a round with two classes, as a result has them. ``feature_odds`` computes them."""
 
 from typing import Any
 

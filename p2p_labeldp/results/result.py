@@ -305,6 +305,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     last peer had ended. Otherwise left out."""
     effects: Effects | None = None
     """The odds ratio of each feature, or why it has none. Left out with more than two classes."""
+    far_values: dict[str, int] = {}
+    """For each feature that has any, the number of reported values that lie far from all others. The model and the
+    effects take each as the nearest ordinary value, and one of the ``notes`` says so."""
 
     def __repr__(self) -> str:
         return brief_repr(self)

@@ -25,6 +25,7 @@ from scipy.special import softmax
 
 from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.data.class_types import ClassValue
+from p2p_labeldp.data.far_values import Bounds
 from p2p_labeldp.data.labels import is_absence
 from p2p_labeldp.data.thread_limit import restoring_blas
 from p2p_labeldp.data.user_tables import NewRows, TableReading
@@ -58,7 +59,8 @@ class SavedModel:
     """A fitted model, and how the columns of its table were read.
 
     ``arrays`` has the ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
-    reported; and the fitted parameters. A risk model can have ``term_*``. With two classes it has ``risk_*``. With
+    reported; and the fitted parameters. ``low`` and ``high`` bound far values, unless the model has ``term_*``,
+    which are constant beyond their knots. A risk model of two classes has ``risk_*``. With
     more it has ``recalibrated``, and also ``class_*`` unless the calibration is part of its linear weights. A model
     from private updates has ``longest``, the norm to which standardised rows are clipped.
     """
@@ -118,9 +120,10 @@ class SavedModel:
         arrays = self.arrays
         calibration = self.calibration
         kind = str(arrays["kind"])
+        bounds = Bounds(arrays.get("low", np.array(-np.inf)), arrays.get("high", np.array(np.inf)))
         for start in range(0, len(features), _BLOCK):
             block = slice(start, start + _BLOCK)
-            rows = (features[block] - arrays["mean"]) / arrays["scale"]
+            rows = (bounds.applied(features[block]) - arrays["mean"]) / arrays["scale"]
             if "longest" in arrays:
                 rows *= (arrays["longest"] / np.maximum(np.hypot.reduce(abs(rows), axis=1), arrays["longest"]))[:, None]
             if "term_knots" in arrays:
@@ -149,6 +152,8 @@ def of_fitted(model: Any, noisy: NoisyReports, reading: TableReading) -> SavedMo
     arrays = {"version": VERSION, "present": fitted.classes_, **_parameters(fitted, noisy, scaler)}
     if hasattr(scaler, "mean_"):
         arrays |= {"mean": scaler.mean_, "scale": scaler.scale_}
+        if hasattr(scaler, "bounds_"):  # migration: a pickled run of 0.17.0 has a scaler without them
+            arrays |= scaler.bounds_._asdict()
     else:
         arrays |= {"mean": np.zeros(scaler.n_features_in_), "scale": np.ones(scaler.n_features_in_)}
         arrays |= {f"term_{name}": value for name, value in asdict(scaler.func).items()}

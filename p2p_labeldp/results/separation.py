@@ -11,11 +11,11 @@ every rare category, and a figure for each would bury the columns that matter.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data import far_values
 from p2p_labeldp.data.clustering import Floats
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, NumberColumn
 from p2p_labeldp.user_io.long_names import short_forms
@@ -32,14 +32,6 @@ _LEAST_REMAINDER = 1e-6  # of a column's variance
 _CELLS_PER_BLOCK = 2**16  # so that a large table is never copied as a whole
 
 
-class ColumnRemainder(NamedTuple):
-    """What the other columns leave of one: ``features[:, places] @ weights``, apart from a constant."""
-
-    places: slice
-    weights: Floats
-    separation: float
-
-
 def of_columns(
     features: Floats, clusters: npt.NDArray[np.integer], columns: Sequence[ColumnReading]
 ) -> dict[str, float]:
@@ -47,22 +39,16 @@ def of_columns(
 
     ``features`` has shape (n, d) and comes from the ``columns``. ``clusters`` has the cluster of each row.
     """
-    return {name: one.separation for name, one in remainders_of(features, clusters, columns).items()}
-
-
-def remainders_of(
-    features: Floats, clusters: npt.NDArray[np.integer], columns: Sequence[ColumnReading]
-) -> dict[str, ColumnRemainder]:
-    """Like ``of_columns``, with what remains of each column."""
     if not columns or not features.size or clusters.min() == clusters.max():
         return {}
-    remainders = {}
+    features = far_values.bounded(features)
+    separations = {}
     for batch, places in _batches(columns):
         between, total = _sums_of_products(features[:, places], clusters)
         for name, weights in _remainders(total, batch).items():
             share = np.sum(weights * (between @ weights)) / np.sum(weights * (total @ weights))
-            remainders[name] = ColumnRemainder(places, weights, round(float(np.clip(share, 0, 1)), 2))
-    return remainders
+            separations[name] = round(float(np.clip(share, 0, 1)), 2)
+    return separations
 
 
 def with_places(columns: Sequence[ColumnReading]) -> Iterator[tuple[ColumnReading, slice]]:

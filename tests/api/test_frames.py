@@ -50,7 +50,10 @@ def test_new_rows_are_examined_and_notes_name_no_options():
     frame = X.assign(kids=[1, 2, 3, 4, 5, 6, 7, 8, 9, 999] * 10, weight=["60 kg", "70 kg"] * 50)
     with pytest.warns(UserWarning, match="'kids': 999 .* data.keep$"):
         run = p2p_labeldp.simulate(X=frame, y=Y, seed=1)
-    assert [note.rpartition("; ")[2] for note in run.result.notes if "'kids'" in note] == ["a code for missing?"]
+    assert [note.rpartition("; ")[2] for note in run.result.notes if "'kids'" in note] == [
+        "a code for missing?",
+        "the model and the effects take each as the nearest ordinary value",
+    ]
     with pytest.warns(UserWarning, match="'x'.* far outside.* index 0$"):
         run.predict(frame[:1].assign(x=1000.0))
     with pytest.raises(ConfigurationError, match="is in lb, not in kg"):

@@ -21,7 +21,7 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import Split, constant_accuracy, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import PreparedRun, config_checks, mixed_columns, run_round, shared_work, training
+from p2p_labeldp.experiment import PreparedRun, config_checks, logged_notes, run_round, shared_work, training
 from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.learning.terms import Floats
@@ -93,7 +93,7 @@ def run(
             trial = experiment.prepare(_of_resampling(config), engine="population", **data.of_trial(number))
             require_held_out(trial.split, by="a comparison")
             if trial.division_note:
-                mixed_columns.log(plainly(trial.division_note))
+                logged_notes.log(plainly(trial.division_note))
             results.append(_score_mechanisms(trial, own, _score_baselines(trial), config.learner))
             if on_epsilon is not None:
                 on_epsilon()

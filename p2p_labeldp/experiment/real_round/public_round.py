@@ -36,13 +36,14 @@ from p2p_labeldp.experiment import (
     config_checks,
     configured_data,
     division,
+    effects_note,
     fitted_clusters,
-    mixed_columns,
     preparation,
     smallest_roster,
     suggested_clusters,
 )
 from p2p_labeldp.experiment.division import PeerOrigin
+from p2p_labeldp.experiment.effect_forecast import RoundDesign
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.real_round import low_turnout
 from p2p_labeldp.protocol import manifest_size
@@ -229,19 +230,19 @@ def of_table(
     if not rows_are_sample and not is_divided:  # copies have a margin, and are merged
         merges = bool(config.exchange.mail)
         notes.append(low_turnout.note(sizes, minimum_size, sizes_with if size is None else None, merges=merges))
-    notes.append(about_mixing(public_round, rows))
+    notes.append(about_effects(public_round, rows))
     for note in filter(None, notes):
         say(f"note: {note}")
     return public_round
 
 
-def about_mixing(public: PublicRound, rows: npt.NDArray[np.float64]) -> str:
-    """Returns the note of ``mixed_columns`` for a round that was fitted to these rows; empty if none is due."""
-    if public.config.mechanism.kind not in mixed_columns.MECHANISMS:
+def about_effects(public: PublicRound, rows: npt.NDArray[np.float64]) -> str:
+    """Returns the ``effects_note`` for a round that was fitted to these rows; empty if none is due."""
+    if len(public.reading.classes) != 2:
         return ""
     fitted = Clustering.from_payload(public.clustering)
-    size = mixed_columns.size_to_try(public.config, len(public.reading.classes))
-    return mixed_columns.of_public_table(rows, fitted, public.reading.columns, size=size)
+    design = RoundDesign.of(public.config)
+    return effects_note.of_public_table(rows, fitted, public.reading.columns, design, public.config.exchange.quorum)
 
 
 def read_features(

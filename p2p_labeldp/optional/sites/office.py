@@ -72,7 +72,10 @@ def _id(given: str, folder: Path, field: str) -> str:
 def _centres(study: Study, folder: Path, note: Callable[[str], None]) -> list[list[float]]:
     if study.clusters.table is None:
         return [[0.5] * len(study.features)]
-    from p2p_labeldp.experiment import mixed_columns  # slow to import, and `admit` does not need it
+    # These are slow to import, and `admit` does not need them.
+    from p2p_labeldp.experiment import effects_note
+    from p2p_labeldp.experiment.effect_forecast import RoundDesign
+    from p2p_labeldp.results.feature_odds import plain_columns
 
     file = folder / user_paths.resolved(study.clusters.table, field="clusters.table")
     with renaming_field({FIELD: "clusters.table"}), encodings.without_option("clusters.table"):
@@ -91,9 +94,14 @@ def _centres(study: Study, folder: Path, note: Callable[[str], None]) -> list[li
     published = Clustering(
         mean=low, scale=high - low, centroids=np.array(centres), cluster_of_centroid=np.arange(len(centres))
     )
-    columns = mixed_columns.plain_columns([*study.features], len(study.features))
-    if mixing := mixed_columns.of_public_table(features, published, columns):
-        note(mixing)
+    columns = plain_columns([*study.features], len(study.features))
+    design = RoundDesign(
+        epsilon=study.epsilon, tolerated_loss=study.tolerated_loss, minimum_size=2, can_have_size=False
+    )
+    most_people = study.max_rows * len(study.sites)
+    few_effects = effects_note.of_public_table(features, published, columns, design, most_people)
+    if few_effects and len(study.classes) == 2:
+        note(few_effects)
     return centres
 
 

@@ -5,7 +5,7 @@
 - ``verification``: runs all checks, each of which gives a ``check_result``
 - ``recalculation``: recalculates every number of a statement
 - ``event_summary``: digest and totals of a run's events
-- ``directory_checks``: compares a run's files with its statement
+- ``directory_checks``: compares a run's files with its statement; ``effects_check`` fits its effects again
 - ``evidence_checks``: checks the learner's signatures (``evidence.json``) and a peer's receipt
 - ``untrusted_files``: reads files from others, with size limits
 

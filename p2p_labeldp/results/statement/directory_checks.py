@@ -53,6 +53,7 @@ class Kept:
     result: Result
     facts: EventSummary
     reports: list[tuple[int, int]]
+    classes: Sequence[str] = ()
     lacks_classes: bool = False
 
 
@@ -76,18 +77,18 @@ def read(directory: Path) -> Kept:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {reason}", field="DIR") from exc
     except ConfigurationError as exc:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {exc}", field="DIR") from exc
-    cells = _label_cells(directory, result)
+    classes = _classes(directory, result)
+    cells = _label_cells(classes, result)
     indices = {cell: index for index, cell in enumerate(cells or _INDICES)}
     reports = [(cluster, indices.setdefault(cell, -len(indices))) for cluster, cell in written]
-    return Kept(config=config, result=result, facts=summary, reports=reports, lacks_classes=not cells)
+    return Kept(config=config, result=result, facts=summary, reports=reports, classes=classes, lacks_classes=not cells)
 
 
-def _label_cells(directory: Path, result: Result) -> Sequence[str]:
+def _label_cells(classes: Sequence[str], result: Result) -> Sequence[str]:
     """Returns what stands for each class in the run's ``noisy.csv``; nothing if no file names the classes."""
     version = result.versions.get("p2p_labeldp", "")
     if _UP_TO_0_16.match(version):  # migration: these wrote every label as its index
         return _INDICES
-    classes = _classes(directory, result)
     if version.startswith("0.17.") and classes and not label_cells.whole_numbers(classes):  # migration: so did this
         return _INDICES
     return label_cells.cells_of(classes)

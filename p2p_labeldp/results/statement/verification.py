@@ -16,7 +16,14 @@ from p2p_labeldp.config import saved_sweeps
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
 from p2p_labeldp.results.adversaries import weakest
 from p2p_labeldp.results.result import from_json
-from p2p_labeldp.results.statement import content, directory_checks, evidence_checks, recalculation, untrusted_files
+from p2p_labeldp.results.statement import (
+    content,
+    directory_checks,
+    effects_check,
+    evidence_checks,
+    recalculation,
+    untrusted_files,
+)
 from p2p_labeldp.results.statement.check_result import Check, CheckStatus, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Stated, Statement
 from p2p_labeldp.results.statement.creation import UNSIGNED
@@ -103,9 +110,14 @@ def _checks(
         if statement.model:
             yield unchecked("model", "its digest is stated; this needs the directory of the run")
     else:
-        yield from directory_checks.checks(statement, saved)
+        of_files = list(directory_checks.checks(statement, saved))
+        yield from of_files
         yield from evidence_checks.checks(statement, evidence_checks.read(directory), saved.facts)
-        yield from directory_checks.further_files(statement, directory)
+        of_others = list(directory_checks.further_files(statement, directory))
+        are_sound = all(check.status is not CheckStatus.FAILED for check in (*of_files, *of_others))
+        if are_sound and (of_effects := effects_check.check(statement, saved, directory)):
+            yield of_effects
+        yield from of_others
     if receipt is not None:
         yield evidence_checks.check_own(statement, receipt, alone=directory is None)
         if directory is None:

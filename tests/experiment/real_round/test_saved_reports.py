@@ -20,7 +20,7 @@ pytestmark = pytest.mark.usefixtures("own_directory")
 ROWS = [[0.0], [1.0], [2.0]]
 ROUND = {"classes": [0, 1], "peers": 3, "listen": "127.0.0.1:0"}
 SETTINGS = {"clusters.minimum_size": 3, "exchange.mail": 600}
-STEPS = ["experiment.training.fit", "experiment.feature_odds.of_round", "results.saved_model.files"]
+STEPS = ["experiment.training.fit", "results.feature_odds.of_two_classes", "results.saved_model.files"]
 
 
 def fail(*_arguments, **_keywords):

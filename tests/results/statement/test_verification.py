@@ -38,7 +38,7 @@ def test_a_signed_round_passes_every_check(saved):
     verdict = verify(saved.directory, learner=saved.scene.learner.hex())
     assert verdict.holds
 
-    passed = dict.fromkeys(CHECKS_OF_STATEMENT + CHECKS_OF_FILES + CHECKS_OF_EVIDENCE, CheckStatus.OK)
+    passed = dict.fromkeys(CHECKS_OF_STATEMENT + CHECKS_OF_FILES + CHECKS_OF_EVIDENCE + ["effects"], CheckStatus.OK)
     assert statuses(verdict) == passed | dict.fromkeys(["other files", "coins"], CheckStatus.UNCHECKED)
 
 

@@ -18,7 +18,7 @@ from p2p_labeldp.protocol.report import RECEIPT_KIND, open_receipt
 from p2p_labeldp.protocol.roster import KIND as ROSTER_KIND
 from p2p_labeldp.protocol.roster import reopen
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
-from p2p_labeldp.results import adversaries, round_guarantees, turnout
+from p2p_labeldp.results import adversaries, cluster_counts, feature_odds, round_guarantees, turnout
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result, count_outcomes
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import Engine, StatementInputs, content
@@ -149,8 +149,12 @@ def _assemble_run(scene, engine, adversary):
         clusters=np.array([report.cluster for report in outcome.reports], dtype=np.int64),
         features=np.array([report.features for report in outcome.reports]).reshape(len(outcome.reports), 2),
         labels=np.array([report.label for report in outcome.reports], dtype=np.int64),
+        flips={roster.cluster: roster.flip_probability for roster in outcome.rosters},
     )
     clusters = round_guarantees.of_clusters(outcome.rosters, CONFIG, 2)
+    counts = (
+        cluster_counts.of_reports(noisy, clusters, {}, num_classes=2, is_resampled=True) if outcome.reports else None
+    )
     result = Result(
         peers=members if engine is Engine.DEPLOYMENT else len(scene.local_round),
         outcomes=outcomes,
@@ -164,6 +168,8 @@ def _assemble_run(scene, engine, adversary):
         seed=None,
         versions=versions(),
         rule=adversaries.rule_of(adversary, open_to_all=engine is Engine.DEPLOYMENT).signed,
+        pools=[cluster.size for cluster in clusters],
+        effects=feature_odds.of_two_classes(noisy, counts, ("no", "yes"), feature_odds.plain_columns(None, 2)),
     )
     basis = StatementInputs(
         engine=engine,

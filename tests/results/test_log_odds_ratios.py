@@ -5,9 +5,9 @@ import pytest
 from scipy.optimize import minimize
 from scipy.special import expit
 
-from p2p_labeldp.learning import log_odds_ratios
-from p2p_labeldp.learning.label_sums import LabelSums
-from p2p_labeldp.learning.log_odds_ratios import LogOddsRatio, Obstacle
+from p2p_labeldp.mechanisms.group_totals import GroupTotals
+from p2p_labeldp.results import log_odds_ratios
+from p2p_labeldp.results.log_odds_ratios import LogOddsRatio, Obstacle
 
 
 def resampled(rng, labels, size, flips, reporting=1.0):
@@ -18,7 +18,7 @@ def resampled(rng, labels, size, flips, reporting=1.0):
     reports = flipped[clusters * size + rng.integers(size, size=len(labels))]
     kept = rng.random(len(labels)) < reporting
     rows = np.bincount(clusters[kept])
-    return kept, LabelSums.of_reports(clusters[kept], reports[kept], flips[kept]), rows[rows > 0] / size
+    return kept, GroupTotals.of_reports(clusters[kept], reports[kept], flips[kept]), rows[rows > 0] / size
 
 
 def fit(rng, terms, labels, size=1, flips=0.0, reporting=1.0):
@@ -61,8 +61,7 @@ def test_the_variance_of_a_total_is_that_of_drawn_reports(reporting):
     rng = np.random.default_rng(0)
     risks = np.tile(np.linspace(0.05, 0.8, 30), 40_000)
     kept, sums, shares = resampled(rng, rng.random(len(risks)) < risks, 30, 0.1, reporting)
-    _, precision = sums.slopes_and_precision(np.zeros((kept.sum(), 1)), risks[kept], shares)
-    squares = (sums.totals - sums.weights @ risks[kept]) ** 2 * precision.diagonal()
+    squares = (sums.totals - sums.sum_of(risks[kept])) ** 2 / log_odds_ratios._variances(sums, risks[kept], shares)
     assert squares.mean() == pytest.approx(1, abs=0.04)
 
 

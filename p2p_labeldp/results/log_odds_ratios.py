@@ -1,6 +1,6 @@
 """The coefficients of a logistic model with 95 % intervals, from noisy sums over groups of rows. It reads no label.
 
-``LabelSums`` knows the mean and the variance V of each group's total. With G for the slopes of that mean, the estimate
+Each group's total has a known mean and a known variance V. With G for the slopes of that mean, the estimate
 solves sum(G (total - mean) / V) = 0, and the information is I = sum(G G' / V). Unlike the model of a run, this fit must
 not be shrunk, because its intervals would then miss large effects. A ridge only keeps it finite, and a coefficient that
 the ridge can move is not stated.
@@ -15,7 +15,7 @@ then the coefficient that an ordinary fit to the true labels would have. Ours ca
 
 The terms must be centred, and scaled so that a difference of 1 is a large but real one: that between two categories,
 or two standard deviations of a number. The limits below are in these units. ``benchmarks/effects.py`` measures how
-often the intervals cover.
+often the intervals cover. ``verify`` repeats this fit and has to start quickly, so it uses only NumPy.
 """
 
 import math
@@ -24,17 +24,17 @@ from enum import StrEnum
 from typing import NamedTuple
 
 import numpy as np
-from scipy import linalg
-from scipy.special import expit, logit
 
-from p2p_labeldp.learning.label_sums import LabelSums
-from p2p_labeldp.learning.terms import Floats
+from p2p_labeldp.mechanisms.group_totals import Floats, GroupTotals, resampling_variance
 
 _NORMAL = 1.96
 _RIDGE = 1 / 20**2
 _MOST_FROM_RIDGE = 0.1  # of a standard error
+_MOST_FROM_UNADJUSTED = 0.5  # of a standard error; an unrelated term gives up to 0.25 by chance
 _WIDEST = math.log(10)
 """Largest margin that is stated. Over a wider range, the likelihood is too far from the parabola that gives it."""
+_WIDEST_FORESEEN = 1.0
+"""Largest margin at risks of one half that promises a stated one. Real risks are less even, which widens it."""
 _WIDEST_IF_LOPSIDED = math.log(2)
 _LOPSIDED = 0.2
 """Share of a term's information that is left at the fitted risks. With less, the rows that differ in the term have
@@ -56,6 +56,7 @@ class Obstacle(StrEnum):
     COLLINEAR = "it follows from others"
     FEW_CLUSTERS = "too few clusters"
     MIXED = "the clusters mix it"
+    FAR = "far values distort it"
     UNCERTAIN = "too uncertain"
     ONE_CLASS = "a class is too rare"
     UNSETTLED = "too few reports"
@@ -81,30 +82,32 @@ class _Linearised:
     score: Floats
 
 
-def estimate(sums: LabelSums, terms: Floats, reporting: Floats) -> list[LogOddsRatio | Obstacle]:
+def estimate(
+    sums: GroupTotals, terms: Floats, reporting: Floats, unadjusted: Floats | None = None
+) -> list[LogOddsRatio | Obstacle]:
     """Returns the coefficient of each term, or why it has none.
 
     Args:
         sums: Totals of disjoint groups of rows.
         terms: The centred and scaled terms of these rows, shape (n, t).
         reporting: For each group, the share of the members behind its total that have a row.
+        unadjusted: What the terms fail to express of their features, in the same form, shape (n, u). A coefficient
+            that an effect of these would move is not stated.
     """
-    sizes = sums.weights.sum(axis=1)
-    total = between = terms.T @ terms
-    if len(sizes) < len(terms):
-        scaled_means = (sums.weights @ terms) / np.sqrt(sizes)[:, None]
-        between = scaled_means.T @ scaled_means
-    separations, obstacles = _before_any_label(total, between, len(sizes))
+    between, separations, obstacles = _before_any_label(sums, terms)
     if all(obstacles):
         return list(filter(None, obstacles))
 
-    share = np.clip(sums.totals.sum() / len(terms), 0.005, 0.995)
-    start = np.r_[logit(share), np.zeros(terms.shape[1])]
-    flat = _linearised(sums, terms, reporting, start, np.full(len(terms), share))
+    flat = _at_equal_risks(sums, terms, reporting, float(np.clip(sums.totals.sum() / len(terms), 0.005, 0.995)))
+    if unadjusted is not None:
+        are_moved = _moved_by(unadjusted, sums, flat)
+        obstacles = [
+            known or (Obstacle.FAR if moved else None) for known, moved in zip(obstacles, are_moved, strict=True)
+        ]
     fitted = _solve(sums, terms, reporting, flat)
     # Noise that makes a rare category look common also narrows its interval, and only these would be stated. So an
     # interval must also be narrow enough at equal risks.
-    is_hopeless = _NORMAL * np.sqrt(np.diag(np.linalg.inv(flat.information)))[1:] > _WIDEST
+    is_hopeless = _margins(flat) > _WIDEST
     if fitted is None:
         return [
             known or (Obstacle.UNCERTAIN if hopeless else Obstacle.UNSETTLED)
@@ -125,11 +128,29 @@ def estimate(sums: LabelSums, terms: Floats, reporting: Floats) -> list[LogOddsR
     return found
 
 
-def _before_any_label(total: Floats, between: Floats, groups: int) -> tuple[Floats, list[Obstacle | None]]:
-    """Returns each term's separation, as ``results.separation`` defines it, and what the features alone rule out."""
+def foreseen(sums: GroupTotals, terms: Floats, *, growth: float = 1.0) -> list[bool]:
+    """Returns whether each coefficient can be expected to be stated. It does not read the totals themselves.
+
+    ``growth`` is the factor by which the round has more people than there are rows.
+    """
+    _, separations, obstacles = _before_any_label(sums, terms)
+    margins = _margins(_at_equal_risks(sums, terms, np.ones(len(sums.sizes)), 0.5), growth)
+    # With few groups to spare, the sandwich of ``_with_scatter`` divides by 1 - leverage, and so widens an interval.
+    spare = max(len(sums.sizes) - terms.shape[1] - 1, 1)
+    margins *= np.sqrt(1 + ((len(sums.sizes) / spare) ** 2 - 1) * _share_of_excess(spare, separations))
+    return [not known and margin <= _WIDEST_FORESEEN for known, margin in zip(obstacles, margins.tolist(), strict=True)]
+
+
+def _before_any_label(sums: GroupTotals, terms: Floats) -> tuple[Floats, Floats, list[Obstacle | None]]:
+    """Returns the terms' sums of products between the groups, their ``separation``, and what these rule out."""
+    groups = len(sums.sizes)
+    total = unscaled = terms.T @ terms
+    if groups < len(terms):
+        scaled_means = sums.sums_of(terms) / np.sqrt(sums.sizes)[:, None]
+        unscaled = scaled_means.T @ scaled_means
     is_constant = np.diag(total) == 0
     lengths = np.sqrt(np.where(is_constant, 1.0, np.diag(total)))
-    total, between = (products / np.outer(lengths, lengths) for products in (total, between))
+    total, between = (products / np.outer(lengths, lengths) for products in (total, unscaled))
     ridge = _TINY * np.eye(len(total))
     remainders = np.linalg.inv(total + ridge)  # column j gives what remains of term j, up to a factor
     separations = np.einsum("ij,ij->j", remainders, between @ remainders) / np.diag(remainders)
@@ -141,14 +162,46 @@ def _before_any_label(total: Floats, between: Floats, groups: int) -> tuple[Floa
         Obstacle.MIXED: separations < _LEAST_SEPARATION,
     }
     first = [next((name for name, holds in checks.items() if holds[term]), None) for term in range(len(total))]
-    return np.clip(separations, _TINY, 1.0), first
+    return unscaled, np.clip(separations, _TINY, 1.0), first
 
 
-def _linearised(sums: LabelSums, terms: Floats, reporting: Floats, coefficients: Floats, risks: Floats) -> _Linearised:
-    slopes, precision = sums.slopes_and_precision(terms, risks, reporting)
-    deviations = precision.diagonal() ** -0.5
+def _at_equal_risks(sums: GroupTotals, terms: Floats, reporting: Floats, risk: float) -> _Linearised:
+    coefficients = np.r_[math.log(risk / (1 - risk)), np.zeros(terms.shape[1])]
+    return _linearised(sums, terms, reporting, coefficients, np.full(len(terms), risk))
+
+
+def _margins(at: _Linearised, growth: float = 1.0) -> Floats:
+    """Returns the margins of the terms that the model alone gives."""
+    ridge = _RIDGE * np.eye(len(at.coefficients))
+    return np.asarray(_NORMAL * np.sqrt(np.diag(np.linalg.inv(growth * (at.information - ridge) + ridge)))[1:])
+
+
+def _moved_by(unadjusted: Floats, sums: GroupTotals, at: _Linearised) -> list[bool]:
+    """Returns whether each coefficient would take up too much of a coefficient of 1 that an omitted term has."""
+    residuals = sums.sums_of(unadjusted, at.risks * (1 - at.risks)) / at.deviations[:, None]
+    biases = np.abs(np.linalg.solve(at.information, at.slopes.T @ residuals))[1:].max(axis=1, initial=0.0)
+    return list(biases > _MOST_FROM_UNADJUSTED * _margins(at) / _NORMAL)
+
+
+def _variances(sums: GroupTotals, risks: Floats, reporting: Floats) -> Floats:
+    """Returns V. If some members have no row, the mean risk of the rows is not quite that of their pool."""
+    expected = sums.sum_of(risks)
+    variances = sums.sum_of(np.maximum(risks * (1 - risks), _TINY)) + sums.variance
+    if sums.flips is not None:
+        variances += resampling_variance(sums.sizes, sums.flips, expected, reporting)
+    if reporting.min() < 1:
+        variances += 2 * (1 - reporting) * np.maximum(sums.sum_of(risks**2) - expected**2 / sums.sizes, 0.0)
+    return variances
+
+
+def _linearised(
+    sums: GroupTotals, terms: Floats, reporting: Floats, coefficients: Floats, risks: Floats
+) -> _Linearised:
+    deviations = np.sqrt(_variances(sums, risks, reporting))
+    spreads = np.maximum(risks * (1 - risks), _TINY)
+    slopes = np.column_stack([sums.sum_of(spreads), sums.sums_of(terms, spreads)])
     slopes /= deviations[:, None]
-    residuals = (sums.totals - sums.weights @ risks) / deviations
+    residuals = (sums.totals - sums.sum_of(risks)) / deviations
     return _Linearised(
         coefficients=coefficients,
         risks=risks,
@@ -160,7 +213,7 @@ def _linearised(sums: LabelSums, terms: Floats, reporting: Floats, coefficients:
     )
 
 
-def _solve(sums: LabelSums, terms: Floats, reporting: Floats, at: _Linearised) -> _Linearised | None:
+def _solve(sums: GroupTotals, terms: Floats, reporting: Floats, at: _Linearised) -> _Linearised | None:
     """Fisher scoring; None if it does not settle.
 
     Where a category has almost no case, I is far below the true curvature, and a full step overshoots. Halving it would
@@ -175,8 +228,8 @@ def _solve(sums: LabelSums, terms: Floats, reporting: Floats, at: _Linearised) -
         for _ in range(_MOST_STEPS):
             step = np.linalg.solve(at.information + damping * np.eye(len(score)), score)
             moved = at.coefficients + step
-            risks = expit(moved[0] + terms @ moved[1:])
-            left = (sums.totals - sums.weights @ risks) / at.deviations
+            risks = 0.5 + np.tanh((moved[0] + terms @ moved[1:]) / 2) / 2  # the logistic function, without overflow
+            left = (sums.totals - sums.sum_of(risks)) / at.deviations
             if loss - left @ left - _RIDGE * moved @ moved > step @ score / 4:
                 break
             damping = max(4 * damping, _RIDGE)
@@ -188,7 +241,7 @@ def _solve(sums: LabelSums, terms: Floats, reporting: Floats, at: _Linearised) -
 
 
 def _with_variances(
-    sums: LabelSums, terms: Floats, reporting: Floats, fitted: _Linearised, separations: Floats
+    sums: GroupTotals, terms: Floats, reporting: Floats, fitted: _Linearised, separations: Floats
 ) -> tuple[Floats, Floats, Floats]:
     """Returns the coefficients of the terms, their variances, and how far the ridge has or could have moved each."""
     inverse = np.linalg.inv(fitted.information)
@@ -216,13 +269,17 @@ def _with_scatter(weights: Floats, squares: Floats, leverages: Floats, separatio
     modelled = weights.sum(axis=0)
     sandwich = (squares / np.maximum(1 - leverages, 0.01) ** 2) @ weights
     excess = np.maximum(modelled * max(squares.sum() / spare, 1.0), sandwich) - modelled
-    return np.asarray(modelled + excess * np.minimum(spare * (1 / separations - 1), 1.0))
+    return np.asarray(modelled + excess * _share_of_excess(spare, separations))
 
 
-def _squared_drift(sums: LabelSums, fitted: _Linearised, influences: Floats) -> Floats:
+def _share_of_excess(spare: float, separations: Floats) -> Floats:
+    return np.minimum(spare * (1 / separations - 1), 1.0)
+
+
+def _squared_drift(sums: GroupTotals, fitted: _Linearised, influences: Floats) -> Floats:
     """Returns the square of the first step towards the fit with the ordinary weights, less what chance adds to it."""
-    expected = sums.weights @ fitted.risks
-    ratios = fitted.deviations**2 / (expected * (1 - expected / sums.weights.sum(axis=1)) + _TINY)
+    expected = sums.sum_of(fitted.risks)
+    ratios = fitted.deviations**2 / (expected * (1 - expected / sums.sizes) + _TINY)
     weighted = fitted.slopes * ratios[:, None]
     information = weighted.T @ fitted.slopes + _RIDGE * np.eye(influences.shape[1])
     differences = weighted @ np.linalg.inv(information)
@@ -232,7 +289,7 @@ def _squared_drift(sums: LabelSums, fitted: _Linearised, influences: Floats) -> 
 
 
 def _for_unknown_members(
-    sums: LabelSums, terms: Floats, reporting: Floats, fitted: _Linearised, spare_share: float
+    sums: GroupTotals, terms: Floats, reporting: Floats, fitted: _Linearised, spare_share: float
 ) -> tuple[Floats, Floats]:
     """Returns what to add to the score, and the inverse of its derivative, if some members have no row.
 
@@ -240,8 +297,8 @@ def _for_unknown_members(
     in a regressor, this pulls the coefficients towards 0, by up to the share of the missing rows. The covariances
     within the groups show the size of that error, and so it can be subtracted (Fuller, Measurement Error Models).
     """
-    group_of_row = sums.weights.indices
-    sizes = sums.weights.sum(axis=1)
+    group_of_row = sums.groups
+    sizes = sums.sizes
     factors = spare_share * (1 - reporting) * sizes / np.maximum(sizes - 1, 1)
     roots = np.sqrt(factors) / fitted.deviations
     mean_slopes = fitted.slopes * (fitted.deviations / sizes)[:, None]
@@ -255,7 +312,9 @@ def _for_unknown_members(
         slopes *= roots[groups, None]
         correction += (risks * roots[groups]) @ slopes
         unseen += slopes.T @ slopes
-    shares, directions = linalg.eigh(unseen, fitted.information)
+    whitening = np.linalg.inv(np.linalg.cholesky(fitted.information))
+    shares, whitened = np.linalg.eigh(whitening @ unseen @ whitening.T)
+    directions = whitening.T @ whitened
     return correction, directions / (1 - np.minimum(shares, _MOST_UNSEEN)) @ directions.T
 
 

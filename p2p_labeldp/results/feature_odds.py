@@ -1,41 +1,49 @@
 """The ``Effects`` of a finished round with two classes: the odds ratio of each feature, given the others.
 
 Nothing here reads more than the mechanism's output, the features of those who reported and the sizes of the pools. So
-the effects cost no privacy, and a simulation has the same ones as a real learner. ``learning.log_odds_ratios`` has the
+the effects cost no privacy, and a simulation has the same ones as a real learner. ``log_odds_ratios`` has the
 statistics.
 """
 
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 import msgspec
 import numpy as np
 
+from p2p_labeldp.data import far_values
 from p2p_labeldp.data.labels import is_absence
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ColumnReading, NumberColumn
-from p2p_labeldp.learning import log_odds_ratios
-from p2p_labeldp.learning.label_sums import LabelSums
-from p2p_labeldp.learning.log_odds_ratios import LogOddsRatio, Obstacle
-from p2p_labeldp.learning.terms import Floats
+from p2p_labeldp.mechanisms.group_totals import Floats, GroupTotals
+from p2p_labeldp.results import log_odds_ratios
 from p2p_labeldp.results.effects import Effects, FeatureEffect
+from p2p_labeldp.results.log_odds_ratios import LogOddsRatio, Obstacle
 from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.separation import MOST_FEATURES
 from p2p_labeldp.results.share_intervals import NoisyCounts, ReportCounts
 
 _FIRST_ROWS = 200  # most columns show in so few that they have more than two values
+_LEAST_DEVIATION = 1e-300  # so that a unit is a normal number
 _LARGEST_EXPONENT = 700  # of a finite odds ratio
 
 
-def of_round(
+class ScaledTerms(NamedTuple):
+    """The features that get an odds ratio: their names, their values for the fit, and what a difference of 1 means."""
+
+    effects: list[FeatureEffect]
+    values: Floats
+    spans: list[float]
+
+
+def of_two_classes(
     noisy: NoisyReports,
     counts: ReportCounts | NoisyCounts | None,
     classes: Sequence[str],
     columns: Sequence[ColumnReading],
-) -> Effects | None:
-    """Returns the effects; None with more than two classes. ``counts`` is what ``shares.counts_of`` returns."""
-    if len(classes) != 2:
-        return None
+) -> Effects:
+    """Returns the effects. ``counts`` come from ``cluster_counts``, and are None if the mechanism has none."""
     is_first = is_absence(classes[1]) and not is_absence(classes[0])
     label = classes[0 if is_first else 1]
     if not noisy.features.size:
@@ -44,18 +52,46 @@ def of_round(
         return Effects(label=label, reason="this mechanism has no estimate of them")
     if (width := noisy.features.shape[1]) > MOST_FEATURES:
         return Effects(label=label, reason=f"there are {width:,} features, and the limit is {MOST_FEATURES}")
-    places, compared = zip(*_comparisons(noisy.features, columns), strict=True)
-    terms = noisy.features.take(places, axis=1)
-    spans, units = _standardise(terms)
+    terms = terms_of(noisy.features, columns)
     sums, reporting = _sums(noisy, counts)
-    features = []
-    for one, found, span, unit in zip(
-        compared, log_odds_ratios.estimate(sums, terms, reporting), spans, units, strict=True
-    ):
-        step = unit if one.compared_with is None else 1.0
-        described = msgspec.structs.replace(one, unit=unit if one.compared_with is None else None)
-        features.append(_with_number(described, found, (-step if is_first else step) / span))
+    estimates = log_odds_ratios.estimate(sums, terms.values, reporting, _unadjusted(terms.values))
+    sign = -1 if is_first else 1
+    features = [
+        _with_number(one, found, sign * (one.unit or 1.0) / span)
+        for one, found, span in zip(terms.effects, estimates, terms.spans, strict=True)
+    ]
     return Effects(label=label, features=features)
+
+
+def plain_columns(names: Sequence[object] | None, width: int) -> list[NumberColumn]:
+    """Returns a column for each feature of an array or a frame."""
+    return [NumberColumn(name=f"x{place}" if names is None else str(names[place])) for place in range(width)]
+
+
+def terms_of(features: Floats, columns: Sequence[ColumnReading]) -> ScaledTerms:
+    """Returns the terms of these rows, shape (n, d), with their far values bounded."""
+    places, compared = zip(*_comparisons(features, columns), strict=True)
+    values = np.asfortranarray(far_values.bounded(features)[:, places])
+    spans, units = _standardise(values)
+    effects = [
+        msgspec.structs.replace(one, unit=unit) if one.compared_with is None else one
+        for one, unit in zip(compared, units, strict=True)
+    ]
+    return ScaledTerms(effects, values, spans)
+
+
+def _unadjusted(terms: Floats) -> Floats | None:
+    """Returns the ranks of the terms that a fit cannot adjust for, scaled like terms; None if there are none."""
+    ranks = []
+    for values in terms.T:
+        if far_values.is_squeezed(values):
+            ordered = np.sort(values)
+            ranks.append(np.searchsorted(ordered, values) + np.searchsorted(ordered, values, "right"))
+    if not ranks:
+        return None
+    scaled = np.array(ranks, dtype=np.float64).T
+    _standardise(scaled)
+    return scaled
 
 
 def _comparisons(features: Floats, columns: Sequence[ColumnReading]) -> Iterator[tuple[int, FeatureEffect]]:
@@ -89,11 +125,11 @@ def _standardise(terms: Floats) -> tuple[list[float], list[float]]:
     with np.errstate(all="ignore"):  # a peer can state any finite number
         terms -= terms[0].copy()  # makes a constant exactly 0, and keeps the digits of large numbers
         means = np.einsum("ij->j", terms) / len(terms)
-        deviations = np.sqrt(np.einsum("ij,ij->j", terms, terms) / len(terms) - means**2)
+        deviations = np.array([_deviation(values) for values in terms.T])
     spans, units = [], []
     for place, deviation in enumerate(deviations.tolist()):
         values = terms[:, place]
-        if not 0 < deviation < math.inf:
+        if not _LEAST_DEVIATION < deviation < math.inf:
             values[:] = means[place] = 0.0
             span = unit = 1.0
         elif distance := _distance_of_two(values):
@@ -109,6 +145,12 @@ def _standardise(terms: Floats) -> tuple[list[float], list[float]]:
     return spans, units
 
 
+def _deviation(values: Floats) -> float:
+    """Returns the standard deviation, also of numbers whose squares would underflow."""
+    largest = float(np.abs(values).max())
+    return largest and largest * float(np.std(values / largest))
+
+
 def _distance_of_two(values: Floats) -> float:
     """Returns the distance between the values if there are exactly two, of which one is 0, and otherwise 0."""
     if len(set(values[:_FIRST_ROWS].tolist())) > 2:
@@ -117,18 +159,18 @@ def _distance_of_two(values: Floats) -> float:
     return abs(float(others[0])) if (others == others[0]).all() else 0.0
 
 
-def _sums(noisy: NoisyReports, counts: ReportCounts | NoisyCounts) -> tuple[LabelSums, Floats]:
+def _sums(noisy: NoisyReports, counts: ReportCounts | NoisyCounts) -> tuple[GroupTotals, Floats]:
     """Describes the output as noisy sums, and returns the share of each sum's members that have a row."""
     rows = np.bincount(noisy.clusters)
     reporting = np.minimum(rows[rows > 0] / counts.members, 1.0)
     if isinstance(counts, NoisyCounts):
         assert noisy.counts is not None
-        return LabelSums.of_counts(noisy.clusters, noisy.counts, counts.variances), reporting
+        return GroupTotals.of_counts(noisy.clusters, noisy.counts, counts.variances), reporting
     flips = np.zeros(len(rows))
     flips[rows > 0] = counts.flips
     has_own_label = noisy.flips is None
     groups = np.arange(len(noisy.labels)) if has_own_label else noisy.clusters
-    sums = LabelSums.of_reports(groups, noisy.labels, flips[noisy.clusters])
+    sums = GroupTotals.of_reports(groups, noisy.labels, flips[noisy.clusters])
     if counts.is_resampled:
         return sums, reporting
     return replace(sums, flips=None), np.ones(len(sums.totals))  # each label is reported once

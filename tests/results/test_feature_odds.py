@@ -14,7 +14,7 @@ from scipy.special import expit, logit
 from p2p_labeldp import open_round, simulate, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
-from p2p_labeldp.experiment import feature_odds, mixed_columns
+from p2p_labeldp.results import feature_odds
 from p2p_labeldp.results.result import NoisyReports, from_json
 from p2p_labeldp.results.share_intervals import ReportCounts
 
@@ -35,7 +35,7 @@ def of_true_labels(features, labels, columns, classes=("no", "yes")):
     rows = len(labels)
     noisy = NoisyReports(peers=range(rows), clusters=np.zeros(rows, dtype=int), features=features, labels=labels * 1)
     counts = ReportCounts(counts=np.ones((1, 2)), members=np.array([rows]), flips=np.zeros(1), is_resampled=False)
-    return feature_odds.of_round(noisy, counts, classes, columns)
+    return feature_odds.of_two_classes(noisy, counts, classes, columns)
 
 
 @pytest.mark.medium
@@ -91,10 +91,10 @@ def test_each_kind_of_column_says_what_it_compares():
     features = np.column_stack([*numbers, coins[:, 2:5], 1e300 * coins[:, 5], np.full(1000, 0.1)])
     columns = [
         NumberColumn(name="income", marked=True, median=30.5),
-        *mixed_columns.plain_columns(["code", "time"], 2),
+        *feature_odds.plain_columns(["code", "time"], 2),
         CategoryColumn(name="sex", categories=("f", "m")),
         ListColumn(name="pets", choices=("cat", "dog"), separator=";"),
-        *mixed_columns.plain_columns(["huge", "same"], 2),
+        *feature_odds.plain_columns(["huge", "same"], 2),
     ]
     found = of_true_labels(features, rng.random(1000) < 0.5, columns).features
     assert [(one.feature, one.compared_with or one.unit, one.odds_ratio is None) for one in found] == [
@@ -105,7 +105,7 @@ def test_each_kind_of_column_says_what_it_compares():
         ("sex=m", "sex=f", False),
         ("pets=cat", "not chosen", False),
         ("pets=dog", "not chosen", False),
-        ("huge", 1, True),
+        ("huge", 1e300, False),
         ("same", 1, True),
     ]
 
@@ -116,7 +116,7 @@ def test_each_kind_of_column_says_what_it_compares():
 )
 def test_a_table_with_too_many_features_or_none_says_why_it_has_no_effects(width, reason):
     features = np.random.default_rng(0).normal(size=(4000, width))
-    effects = of_true_labels(features, Y.to_numpy(), mixed_columns.plain_columns(None, width))
+    effects = of_true_labels(features, Y.to_numpy(), feature_odds.plain_columns(None, width))
     assert (effects.reason, len(effects.features)) == (reason, 0 if reason else width)
 
 
