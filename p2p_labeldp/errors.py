@@ -107,8 +107,9 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
 
 
 def reworded(error: ConfigurationError, message: str, *, field: str | None, code: str = "") -> ConfigurationError:
-    """Returns an error in other words. One that is also a ``PrivacyError`` stays one."""
+    """Returns an error in other words. It keeps its attributes, and one that is also a ``PrivacyError`` stays one."""
     new = copy.copy(error) if isinstance(error, PrivacyError) else ConfigurationError(message)
+    vars(new).update(vars(error))
     ConfigurationError.__init__(new, message, field=field, code=code)
     return new
 

@@ -23,6 +23,7 @@ from p2p_labeldp.accounting import library
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.data import row_order
 from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.user_io import label_details
 
 # The time of an example depends on the computer's load, so only the number of examples limits a test.
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True)
@@ -260,3 +261,9 @@ def _without_idle_workers():
     executors = sys.modules.get("joblib.externals.loky.reusable_executor")
     if executors is not None and executors._executor is not None:
         executors._executor.shutdown(wait=True, kill_workers=True)
+
+
+@pytest.fixture
+def on_screen(monkeypatch):
+    """Gives notes and errors the details of labels that only a terminal and ``look`` get, for tests of these words."""
+    monkeypatch.setattr(label_details, "are_shown", lambda: True)

@@ -1,20 +1,21 @@
 """Relates the names of classes, which are strings, to the values that a program uses for them, such as 1 or True."""
 
 import reprlib
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Sequence
+from numbers import Real
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.class_types import INTEGER
+from p2p_labeldp.data.class_types import INTEGER, as_pandas_reads
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_FOR_PANDAS
-from p2p_labeldp.data.user_tables.columns.label_column import UNLABELLED
-from p2p_labeldp.data.user_tables.columns.spellings import folded
+from p2p_labeldp.data.user_tables.columns.label_column import CLASS_NAMES, UNLABELLED
+from p2p_labeldp.data.user_tables.columns.spellings import close_rivals, folded, plain_number
+from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.user_io.wording import counted
 
 _NO_LABEL = -1
 _NO_CLASS = -2
@@ -22,22 +23,59 @@ _EQUAL_VALUES = {"0": "false", "1": "true", "false": "0", "true": "1"}
 
 
 def as_given(names: Sequence[str], y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
-    """Returns the value of each class as ``y`` most often spells it, or as in ``classes`` if ``y`` lacks that class."""
+    """Returns the value of each class in the type of ``y``. Without ``classes``, it has its usual spelling in ``y``."""
     labels = np.asarray(y).ravel()  # it can be a column, such as table[['ill']]
     try:
-        spellings = [value for value, _ in reversed(Counter(labels.tolist()).most_common())]
+        spellings = [value for value, _ in reversed(Counter(_objects(y)).most_common())]
     except TypeError:  # labels such as lists cannot be counted
         return np.array(names)
-    declared = names if classes is None else classes
-    value_by_spelling = {_normalised(value): value for value in [*declared, *spellings]}
+    known = [*names, *spellings] if classes is None else _in_type_of(spellings[-1], classes)
+    value_by_spelling = {_normalised(value): value for value in known}
     values = [value_by_spelling[_normalised(name)] for name in names]
     if not all(map(np.isscalar, values)):  # NumPy would unpack a tuple
         return np.fromiter(values, dtype=object)
     array = np.array(values)
     kinds = {array.dtype.kind, labels.dtype.kind}
-    if (len(kinds) == 1 or kinds == {"i", "u"}) and array.astype(labels.dtype).tolist() == array.tolist():
+    # Texts keep their own width, because that of y is the length of its longest label.
+    if kinds <= set("iuf") and array.astype(labels.dtype).tolist() == array.tolist():
         return array.astype(labels.dtype)
     return array
+
+
+def _objects(y: npt.ArrayLike) -> list[Any]:
+    """Returns the labels, each in its own type. In an ordinary array, one text would make texts of all numbers."""
+    labels: list[Any] = np.asarray(y, dtype=None if hasattr(y, "dtype") else object).ravel().tolist()
+    return labels
+
+
+def _in_type_of(label: object, classes: Sequence[Any]) -> Sequence[Any]:
+    """Returns the user's classes as texts, numbers or truth values, whichever the usual ``label`` is."""
+    if isinstance(label, str):
+        return [str(value) for value in classes]
+    are_texts = all(isinstance(value, str) for value in classes)
+    return as_pandas_reads(classes) if are_texts and isinstance(label, Real) else classes
+
+
+def about_forms(y: npt.ArrayLike, *, joins_texts: bool) -> list[Finding]:
+    """Returns a question if a single label could decide the value of a class that is taken from ``y``.
+
+    That is so if a class has several types, as 1 and 1.0 have. If the caller ``joins_texts`` such as "1" and "01",
+    these must not be about equally common either.
+    """
+    if getattr(getattr(y, "dtype", None), "kind", "O") in "biuf":
+        return []
+    forms: defaultdict[object, Counter[str]] = defaultdict(Counter)
+    types: defaultdict[object, set[str]] = defaultdict(set)
+    for (_, value), rows in Counter((type(one), one) for one in _objects(y) if isinstance(one, str | Real)).items():
+        number = plain_number(value) if joins_texts and isinstance(value, str) else None
+        key = value if number is None else number
+        forms[key][str(value)] += rows
+        types[key].add("text" if isinstance(value, str) else np.asarray(value).dtype.kind)
+    if not any(len(types[key]) > 1 or close_rivals(forms[key]) for key in forms):
+        return []
+    text = "a class is written in several ways, such as 1 and 1.0, so a single label could decide its public value;"
+    text += " write its labels alike, or give classes=[...]"
+    return [Finding(text=text, logged=text, field="y", kind=CLASS_NAMES, reads_labels=True, stops_release=True)]
 
 
 def ascending(values: npt.ArrayLike) -> list[int]:
@@ -102,16 +140,16 @@ def _check_labels(labels: Cells, true: npt.NDArray[np.int64], names: Sequence[st
     lost = sorted(MISSING_FOR_PANDAS.intersection(names).difference(labels.texts))
     if lost and is_missing.any():
         raise ConfigurationError(
-            f"no label in {counted(int(is_missing.sum()), 'row')}, but pandas reads the class {lost[0]!r} as missing;"
-            " give it keep_default_na=False, or leave these rows out",
+            f"some rows have no label, but pandas reads the class {lost[0]!r} as missing; give it"
+            " keep_default_na=False, or leave these rows out",
             field="y",
         )
     if is_missing.all():
         raise ConfigurationError(f"no row has a label; give labels among {classes}", field="y")
-    if unknown := [labels.texts[code] for code in np.unique(labels.codes[true == _NO_CLASS])]:
+    if (true == _NO_CLASS).any():
         raise ConfigurationError(
-            f"{reprlib.repr(unknown)} given; the labels must be among the classes {classes}; correct them, or count"
-            " them as errors with sklearn.metrics.accuracy_score",
+            f"not all labels are among the classes {classes}; correct them, or count them as errors with"
+            " sklearn.metrics.accuracy_score",
             field="y",
         )
 

@@ -24,6 +24,7 @@ from p2p_labeldp.common_settings import CLUSTERS
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.data import class_types
+from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import cluster_remarks
@@ -177,6 +178,8 @@ def simulate(
     # Build the configuration from the data and the arguments.
     request = source.request(changes, "run", JobListener(), classes=classes, groups=groups, seed=run_seed)
     if y is not None and request.table is not None and classes is None:
+        if run_seed is None:
+            release_questions.refuse(class_values.about_forms(y, joins_texts=True))
         # A table sorts its classes by their names, and so puts the text "2" before "10", unlike NumPy.
         order = class_values.ascending(class_values.as_given(request.table.label_space.classes, y, None))
         request = replace(request, table=request.table.with_classes_in(order))

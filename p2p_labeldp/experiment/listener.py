@@ -4,7 +4,8 @@ A ``JobListener`` is a Python caller, who gets warnings and sees no progress. A 
 notes and draws a bar. A listener only hears: nothing that it does changes the settings or the result. A job
 with more to tell has a subclass beside its function, such as ``MeasureListener``.
 
-Some sentences on a table depend on the true labels, so they reach only the listener. No result stores them.
+Some sentences on a table depend on the true labels, so no result stores them. The listener gets them only as far as
+they may be ``shown``.
 """
 
 from collections.abc import Sequence
@@ -13,7 +14,7 @@ from typing import Protocol
 
 from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.data.user_tables import Finding, UserTable, second_header
-from p2p_labeldp.data.user_tables.findings import DISCLOSURE, left_out_warnings, unlabelled_warnings
+from p2p_labeldp.data.user_tables.findings import DISCLOSURE, left_out_warnings, shown, unlabelled_warnings
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.experiment import logged_notes
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -72,7 +73,7 @@ class JobListener:
             *(finding.wording for finding in findings if finding.stops_release),
             *second_header.warnings_among(findings),
             *left_out_warnings(findings),
-            *(one.text for one in table.findings if one.kind == DISCLOSURE),  # the dangers of keeping them
+            *(one.wording for one in shown(table.findings) if one.kind == DISCLOSURE),  # the dangers of keeping them
             *unlabelled_warnings(findings),
         ]
         for sentence in sentences:

@@ -12,6 +12,7 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.data.user_tables.disclosure import release_questions
+from p2p_labeldp.data.user_tables.findings import shown
 from p2p_labeldp.experiment import configured_data
 from p2p_labeldp.experiment.listener import JobListener
 
@@ -79,7 +80,7 @@ class JobRequest:
             findings = release_questions.of_table(table)
         if releases and self.settings.entry.releases and self.seed is None:
             release_questions.refuse(findings, field=self.table_argument)
-        self.listener.table_is_read(self.settings, table, findings, prefix)
+        self.listener.table_is_read(self.settings, table, shown(findings), prefix)
 
     def split(self) -> Split:
         """Returns the training rows and the held-out rows."""

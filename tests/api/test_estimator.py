@@ -144,13 +144,13 @@ def test_groups_are_the_clusters():
     [
         ({"mechanism": "magic"}, "mechanism: 'magic' given"),
         ({"epsilon": 0}, "epsilon: 0 given"),
-        ({"classes": ["no"]}, "classes: 'yes' is in y but not in classes"),
+        ({"classes": ["no"]}, "classes: a label is in y but not in classes"),
         ({"groups": [1, 2]}, "groups: 2 given for 120 rows"),
         ({"peers": [1]}, "peers: 1 given for 120 rows"),
         ({"random_state": "a"}, "random_state: 'a' given"),
         ({"clusters": 500}, "clusters: 500 given"),
         ({"X": [["a"]] * 120}, "X: not all features are numbers"),
-        ({"y": np.arange(120.0)}, "y: 120 different values"),
+        ({"y": np.arange(120.0)}, "y: too many different values"),
         ({"y": [np.nan] * 120}, "y: a value is missing"),
     ],
 )

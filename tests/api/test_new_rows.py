@@ -138,11 +138,11 @@ def test_the_score_refuses_a_lost_class_and_labels_that_are_no_class(kind):
     model = model_of(kind)
     with pytest.raises(ConfigurationError, match=r"class 'None'.*keep_default_na=False"):
         model.score(X, np.where(Y == "None", None, Y))
-    with pytest.raises(ConfigurationError, match=r"y: \['mild'\] given.*accuracy_score"):
+    with pytest.raises(ConfigurationError, match=r"y: not all labels are among.*accuracy_score"):
         model.score(X, ["mild", *Y[1:]])
-    with pytest.raises(ConfigurationError, match=r"y: \['[01]', '[01]'\] given; the labels must be among"):
+    with pytest.raises(ConfigurationError, match="y: not all labels are among"):
         model.score(X, (Y == "severe").astype(int))
-    with pytest.raises(ConfigurationError, match="y: no label in 200 rows"):
+    with pytest.raises(ConfigurationError, match="y: some rows have no label"):
         model.score(X, [None] * 200)
     with pytest.raises(ConfigurationError, match="sample_weight: 2 weights given for 200 rows"):
         model.score(X, Y, sample_weight=[1, 2])
@@ -152,7 +152,7 @@ def test_the_score_refuses_a_lost_class_and_labels_that_are_no_class(kind):
 @pytest.mark.parametrize("features", [X, np.column_stack([AGE, MARKER])], ids=["frame", "array"])
 def test_training_warns_of_rows_without_a_label(features):
     labels = np.where(np.arange(200) % 5 == 0, None, Y)
-    with pytest.warns(UserWarning, match="40 rows without a label.*keep_default_na=False"):
+    with pytest.warns(UserWarning, match=r"^rows without a label.*keep_default_na=False"):
         simulate(X=features, y=labels, seed=0)
     with pytest.warns(UserWarning, match="a protected row without one counts as .*keep_default_na=False"):
         federate(X=features, y=labels, seed=0, settings={"updates.rounds": 2})

@@ -170,6 +170,7 @@ def test_a_function_warns_of_revealing_groups():
         ("--groups site --suggest", "--suggest: given, but --groups decides"),
     ],
 )
+@pytest.mark.usefixtures("on_screen")
 def test_wrong_groups_get_one_line(capsys, words, line):
     assert line in said(capsys, *RUN, *words.split(), status=2)
 

@@ -33,7 +33,7 @@ def lines():
             else f"{draw.uniform(0, 9):.7f}"
         )
         ward = draw.choice(["north", "North", "south", "SOUTH"])
-        rows.append(f"{dose},{ward},{['yes', 'no', 'Yes', 'No'][i % 4]}")
+        rows.append(f"{dose},{ward},{['yes', 'no', 'Yes', 'No', 'Yes', 'No'][i % 6]}")
     return [*rows, "2.5,north,"]
 
 

@@ -22,7 +22,7 @@ from p2p_labeldp.config.resolved import Resolved
 from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS
-from p2p_labeldp.data.user_tables.findings import DISCLOSURE
+from p2p_labeldp.data.user_tables.findings import DISCLOSURE, shown
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.events import Event
@@ -83,7 +83,7 @@ class FederateListener(JobListener):
     def playing(self, prepared: Prepared) -> AbstractContextManager[None]:
         """Hears that the block plays the rounds of a run, whose notes and warnings the result will have too."""
         if (own := prepared.own) is not None:  # only a seeded run gets here with a question
-            questions = [one for one in own.remarks_with(own.findings) if one.stops_release]
+            questions = [one for one in shown(own.remarks_with(own.findings)) if one.stops_release]
             for sentence in (*(one.wording for one in questions if one.kind == DISCLOSURE), *own.left_out):
                 self.warn(sentence)
         return nullcontext()

@@ -1,4 +1,7 @@
-"""Remarks and questions about a table, with the option that settles each."""
+"""Remarks and questions about a table, with the option that settles each.
+
+Whatever prints, warns or raises takes the findings from ``shown``, the one place that decides what a log may get.
+"""
 
 import dataclasses
 import re
@@ -7,10 +10,11 @@ import sys
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
-from p2p_labeldp.data.user_tables.printed_names import short_forms
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import label_details
 from p2p_labeldp.user_io.added_fields import fills_added_fields
-from p2p_labeldp.user_io.remedies import Wording, Wordings, for_python, joined, worded, wordings_of
+from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.remedies import Wording, Wordings, for_python, joined, remedy, worded, wordings_of
 from p2p_labeldp.user_io.wording import counted, printable
 
 FIELD = "data.csv"
@@ -29,6 +33,7 @@ ROUTINE = (
     *("missing code", "mostly empty", "short forms", "spelling", "unit", "value labels", "words"),
 )
 """Kinds of notes that only say how a column is read."""
+_NAMING_COLUMNS = ("--leave-out", "--keep")  # the values of other options can be labels
 _FEW_NOTES = 2
 _MOST_NAMES = 3
 _MOST_TO_KEEP = 10  # columns in one piece of advice
@@ -45,7 +50,7 @@ class Finding:
         column: Name of the column; None if the whole table is meant.
         answer: Command-line arguments that would resolve it. ``look`` adds them to the command that it suggests.
         open: Whether it is a question that the user must answer before the table can be used.
-        reads_labels: Whether the sentence depends on individual labels. If so, it is shown but never saved.
+        reads_labels: Whether the sentence depends on individual labels. If so, it is never saved or logged.
         field: Configuration key to name if the question is raised as an error.
         saved: The sentence for files, if ``text`` has a line number or quotes a cell. In a table that is sorted by its
             label, both can reveal labels.
@@ -88,6 +93,45 @@ class Finding:
     def wording(self) -> str:
         """The sentence with its words for each reader."""
         return worded(self.text, self.wordings)
+
+    def after(self, prefix: str) -> Finding:
+        """Returns the finding with words before its sentence, such as the name of one of two tables."""
+        logged = self.logged and prefix + worded(self.logged, self.wordings)
+        return dataclasses.replace(self, text=prefix + self.wording, logged=logged)
+
+
+def shown(findings: Iterable[Finding]) -> list[Finding]:
+    """Returns the findings as they may be printed, warned of or raised now; see ``label_details``.
+
+    A log gets the ``logged`` sentence. A finding that has read labels and lacks one gives only its column and kind.
+    If it is a mere note, it gives nothing, because a single label can decide whether it is there.
+    """
+    if label_details.are_shown():
+        return list(findings)
+    told: list[Finding] = []
+    seen = set()
+    for finding in findings:
+        if not (finding.logged or finding.reads_labels):
+            told.append(finding)
+        elif finding.logged or finding.open or finding.stops_release or finding.kind == DISCLOSURE:
+            logged = _for_log(finding)
+            if logged.text not in seen:  # the number of equal sentences would count labels
+                seen.add(logged.text)
+                told.append(logged)
+    return told
+
+
+def _for_log(finding: Finding) -> Finding:
+    names_columns = all(option in _NAMING_COLUMNS for option in finding.answer[::2])
+    answer = finding.answer if names_columns or not finding.reads_labels else ()
+    text = worded(finding.logged, finding.wordings)
+    if not text:
+        subject = "the table" if finding.column is None else repr(finding.column)
+        problem = "may reveal labels" if finding.kind == DISCLOSURE else f"raises a question ({finding.kind})"
+        text = f"{subject} {problem}" + remedy(f"; add {quoted(answer)}" if answer else "")
+    if text != finding.text and not finding.open:  # an error points there once, for all its questions
+        text += label_details.SEE_LOOK
+    return dataclasses.replace(finding, text=text, logged=text, answer=answer)
 
 
 def table_error(text: str) -> ConfigurationError:
@@ -139,9 +183,9 @@ def advice_to_keep(names: Sequence[str]) -> list[str]:
     """
     if not names:
         return []
-    shown = names[:_MOST_TO_KEEP]
-    more = f" and {len(names) - len(shown):,} more" if names[len(shown) :] else ""
-    listed = ", ".join(map(repr, short_forms(shown, 30))) + more
+    first = names[:_MOST_TO_KEEP]
+    more = f" and {len(names) - len(first):,} more" if names[len(first) :] else ""
+    listed = ", ".join(map(repr, short_forms(first, 30))) + more
     subject = f"{listed} have too many values and are" if names[1:] else f"{listed} has too many values and is"
     where = Wording("`look` says", python="the warnings on the table say", plain="the notes on the table say")
     return [f"{subject} left out: " + where + " how to use the common ones, and what that would reveal"]
@@ -176,10 +220,10 @@ class ColumnSummary:
         if self.kind == "number":
             text = f"number, {self.minimum:.6g} to {self.maximum:.6g}"
         else:
-            words = short_forms((self.categories or ())[:MOST_WORDS], 30)
-            shown = ("; " if any("," in word for word in words) else ", ").join(words)
+            words = short_forms(self.categories or (), 30)[:MOST_WORDS]
+            listed = ("; " if any("," in word for word in words) else ", ").join(words)
             more = len(self.categories or ()) - MOST_WORDS
-            text = f"{shown}{f' and {more} more' if more > 0 else ''}" or "to be settled"
+            text = f"{listed}{f' and {more} more' if more > 0 else ''}" or "to be settled"
         if self.kind == "label":
             return f"LABEL, protected: {text}"
         if self.kind == "list":
@@ -202,29 +246,35 @@ class ManyTextsSummary(ColumnSummary):
 
 
 class UnsettledTable(ConfigurationError):
-    """The table cannot be used until the user answers the open questions among ``findings``. The message lists all."""
+    """The table cannot be used until the user answers the open questions among ``findings``.
+
+    The message lists all of them, as far as they may be ``shown``. The ``findings`` keep their details.
+    """
 
     def __init__(self, findings: Iterable[Finding]) -> None:
         self.findings = tuple(findings)
         self.questions = tuple(finding for finding in self.findings if finding.open)
-        if len(self.questions) == 1:
-            super().__init__(self.questions[0].wording, field=self.questions[0].field)
+        asked = shown(self.questions)
+        if len(asked) == 1:
+            super().__init__(asked[0].wording + self.where_details_are, field=asked[0].field)
         else:
-            listed = joined("; ", (f"({i}) " + question.wording for i, question in enumerate(self.questions, 1)))
-            super().__init__(f"{len(self.questions)} questions: " + listed, field=FIELD)
+            listed = joined("; ", (f"({i}) " + question.wording for i, question in enumerate(asked, 1)))
+            super().__init__(f"{len(asked)} questions: " + listed + self.where_details_are, field=FIELD)
+
+    @property
+    def where_details_are(self) -> str:
+        """The end of a message that may lack details; otherwise empty."""
+        if label_details.are_shown() or not any(one.logged or one.reads_labels for one in self.questions):
+            return ""
+        in_python = "; the command `look` and this error's `findings` have the details"
+        return Wording(label_details.SEE_LOOK, python=in_python, plain="")
 
     @property
     def answers(self) -> str:
-        """Suggested options that answer the questions, quoted for a shell."""
-        words = [word for finding in self.questions for word in finding.answer]
+        """Suggested options that answer the questions and may be ``shown``, quoted for a shell."""
+        words = [word for finding in shown(self.questions) for word in finding.answer]
         options = dict.fromkeys(zip(words[::2], words[1::2], strict=True))  # two questions can have one answer
         return quoted(word for option in options for word in option)
-
-
-def short(text: str, length: int) -> str:
-    """Shortens a text to ``length`` characters. Line breaks and other control characters become spaces."""
-    shown = printable(text, hidden=" ")
-    return shown if len(shown) <= length else f"{shown[: length - 3]}..."
 
 
 def quoted(arguments: Iterable[str]) -> str:

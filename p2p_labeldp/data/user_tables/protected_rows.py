@@ -52,7 +52,7 @@ from p2p_labeldp.data.user_tables.user_table import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.user_io.remedies import Wording
 
-_ABOUT_LABELS = ("classes", "no label", "lost class", "rare class", "disclosure")
+_ABOUT_LABELS = ("classes", "no label", "lost class", "rare class", "class names", "disclosure")
 """Kinds of notes that are true of a round of labels only, where features are public and labels are flipped."""
 
 

@@ -66,7 +66,8 @@ def without_second_header(rows: Rows, choices: Choices, *, has_label: bool = Fal
     keep = Wording(f"add {quoted(['--keep', SECOND_HEADER])}", python=f"name {SECOND_HEADER!r} in data.keep")
     notes: list[Finding] = []
     while len(notes) < _MOST_LINES and _begins_with_header(rows, has_label) and not _is_named_in(choices, rows):
-        notes.append(_note(f"{rows.place(0)} is left out: {_REASON}; if it is a person, " + keep))
+        left_out = f" is left out: {_REASON}; if it is a person, " + keep
+        notes.append(_note(rows.place(0) + left_out, logged="the first row" + left_out))
         rows = rows.taken(np.arange(1, len(rows)))
     return rows, notes
 
@@ -75,7 +76,8 @@ def about_frame(rows: Rows) -> list[Finding]:
     """Returns a note if a first row that stays may be a line of the header. In a data frame, every row stays."""
     if not _begins_with_header(rows, by_rare_words=len(rows) >= ENOUGH_ROWS):
         return []
-    return [_note(f"the first row is read as a person, although {_REASON}; if it is no person, drop it")]
+    text = f"the first row is read as a person, although {_REASON}; if it is no person, drop it"
+    return [_note(text, logged=text)]
 
 
 def warnings_among(findings: Iterable[Finding]) -> list[str]:
@@ -83,9 +85,9 @@ def warnings_among(findings: Iterable[Finding]) -> list[str]:
     return [for_python(finding.wording) for finding in findings if finding.kind == SECOND_HEADER]
 
 
-def _note(text: str) -> Finding:
+def _note(text: str, *, logged: str) -> Finding:
     """The text quotes no cell, because the row can be a person's after all."""
-    return Finding(text=text, reads_labels=True, kind=SECOND_HEADER)
+    return Finding(text=text, logged=logged, reads_labels=True, kind=SECOND_HEADER)
 
 
 def _is_named_in(choices: Choices, rows: Rows) -> bool:

@@ -50,6 +50,7 @@ MIN_ROWS = 10
 """Minimum number of rows with a label. Fewer are not enough to form a cluster and to test a model."""
 _CATEGORICAL = ("categor", "enum")  # types of columns in pandas and polars
 _LAYOUT = "remarks on the form of the file, such as titles or totals that were left out, are on the screen only"
+_LOGGED_LAYOUT = "there are remarks on the form of the file, such as titles or totals that are left out"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -124,7 +125,7 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
         about_header += second_header.about_frame(chosen)
     if len(chosen) == 1:
         raise table_error(f"the table has 1 row; {MIN_ROWS} or more are needed")
-    notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden, *about_header]
+    notes = [*about_layout(rows, has_label=label is not None), *hidden, *about_header]
     if label is None:
         features = feature_columns.examine(chosen, label="", choices=choices)
         dangers = gate.examine(table_publication.of(chosen, features, None))
@@ -132,6 +133,12 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
         return Look(rows=chosen, label=None, columns=tuple(features.summaries), findings=findings, all_rows=rows)
     label = label_column.checked_name(label, rows)
     return replace(_examine(chosen, chosen.column(label), label=label, choices=choices, notes=notes), all_rows=rows)
+
+
+def about_layout(rows: Rows, *, has_label: bool) -> list[Finding]:
+    """Returns the notes on the form of the file. A line that they name and quote can be a person's, with a label."""
+    logged = _LOGGED_LAYOUT if has_label else ""
+    return [Finding(text=note, saved=_LAYOUT, logged=logged, kind="layout") for note in rows.notes]
 
 
 def _people_among(rows: Rows, choices: Choices, *, has_label: bool) -> tuple[Rows, list[Finding]]:

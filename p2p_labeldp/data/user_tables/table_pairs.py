@@ -189,7 +189,7 @@ def named(table: str, *, field: str = FIELD, remedy: str = "") -> Iterator[None]
     try:
         yield
     except UnsettledTable as exc:
-        raise UnsettledTable(replace(one, text=f"in {table}: " + one.wording) for one in exc.findings) from exc
+        raise UnsettledTable(one.after(f"in {table}: ") for one in exc.findings) from exc
     except ConfigurationError as exc:
         where = "" if exc.code == UNUSABLE_PATH else f"in {table}: "
         key = field if exc.field == FIELD else exc.field

@@ -16,11 +16,13 @@ from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.columns.label_column import labelled_rows
 from p2p_labeldp.data.user_tables.disclosure import danger_wording, gate, release_questions
 from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn, of_array
-from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, table_error
+from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, shown, table_error
 from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table import about_layout
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.optional.sites.study import Study
+from p2p_labeldp.user_io.label_details import SEE_LOOK, detail
 from p2p_labeldp.user_io.wording import counted
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
@@ -57,7 +59,8 @@ def _encode_and_check(rows: Rows, study: Study, decimal: str | None) -> NewRows:
         for row in np.flatnonzero(~((low <= column) & (column <= high))):
             value = "empty" if math.isnan(column[row]) else f"{column[row]:g}"
             needed = f"{low:g} to {high:g} {feature.unit}".rstrip()
-            raise table_error(f"{rows.place(int(row))}: {name!r} is {value}; the study needs {needed}")
+            problem = f"{name!r} is {value}; the study needs {needed}"
+            raise table_error(detail(f"{rows.place(int(row))}: {problem}", f"in a row, {problem}"))
     return encoded
 
 
@@ -77,7 +80,8 @@ def labelled_examples(rows: Rows, study: Study, features: npt.NDArray[np.float64
     for row, text in enumerate(cells):
         label = exact.get(text.casefold(), loose[text])
         if label < 0:
-            raise table_error(f"{rows.place(row)}: {study.label!r} must be one of {', '.join(study.classes)}")
+            problem = f"{study.label!r} must be one of {', '.join(study.classes)}"
+            raise table_error(detail(f"{rows.place(row)}: {problem}", problem + SEE_LOOK))
         examples.append(Example(features=tuple(features[row].tolist()), label=label))
     return examples
 
@@ -121,7 +125,8 @@ def read_examples(
         f"{name} {column.min():.6g} to {column.max():.6g} {feature.unit}".rstrip()
         for (name, feature), column in zip(study.features.items(), encoded.features.T, strict=True)
     )
-    notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*about_rows, *encoded.findings)))]
+    findings = (*about_layout(rows, has_label=True), *about_rows, *encoded.findings)
+    notes = [f"note: {finding.text}" for finding in shown(findings)]
     return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *revealed]
 
 
@@ -135,10 +140,12 @@ def _keep_labelled_rows(rows: Rows, study: Study, choices: Choices) -> tuple[Row
     without[kept] = False
     first = rows.place(int(without.argmax()))
     text = f"{study.label!r} is empty in {counted(len(rows) - len(kept), 'row')}, first in {first}"
+    logged = f"{study.label!r} is empty in some rows"
     if UNLABELLED_ROWS in choices.leave_out:
-        return rows.taken(kept), [Finding(text=f"{text}; such rows take no part", kind="no label")]
-    remedy = f"write one of {', '.join(study.classes)} there, or add {quoted(['--leave-out', UNLABELLED_ROWS])}"
-    return rows, [Finding(text=f"{text}; {remedy}", open=True, kind="no label")]
+        effect = "; such rows take no part"
+        return rows.taken(kept), [Finding(text=text + effect, logged=logged + effect, kind="no label")]
+    remedy = f"; write one of {', '.join(study.classes)} there, or add {quoted(['--leave-out', UNLABELLED_ROWS])}"
+    return rows, [Finding(text=text + remedy, logged=logged + remedy, open=True, kind="no label")]
 
 
 def sent_columns(rows: Rows, study: Study) -> list[str]:
@@ -161,15 +168,17 @@ def _disclosure_lines(
     findings = list(map(_for_site, danger_wording.about(dangers, kept_by_name(choices, rows))))
     if is_new:
         release_questions.refuse(findings)
+    if len(labels) >= _MANY_ROWS and np.ptp(labels) == 0:
+        danger = (
+            ", and the learner sees the site of each row: if others know that your site has only such people, these"
+            " labels are not protected"
+        )
+        text = f"all {len(labels):,} rows have the class {study.classes[labels[0]]!r}{danger}"
+        findings.append(Finding(text=text, logged=f"all rows have the same class{danger}", reads_labels=True))
     warnings = [
         *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent if name in rows.hidden_columns),
-        *(finding.text for finding in findings),
+        *(finding.text for finding in shown(findings)),
     ]
-    if len(labels) >= _MANY_ROWS and np.ptp(labels) == 0:
-        warnings.append(
-            f"all {len(labels):,} rows have the class {study.classes[labels[0]]!r}, and the learner sees the site of"
-            " each row: if others know that your site has only such people, these labels are not protected"
-        )
     return [f"warning: {text}" for text in warnings]
 
 
@@ -177,5 +186,7 @@ def _for_site(finding: Finding) -> Finding:
     """Replaces the advice to leave a column out, which a site cannot follow."""
     if finding.answer:
         keep = quoted(word for name in finding.answer[1::2] for word in ("--keep", name))
-        return replace(finding, text=f"{finding.saved}; {_REMEDY}, or add {keep} if the learner may see it", answer=())
+        advice = f"; {_REMEDY}, or add {keep} if the learner may see it"
+        logged = f"{finding.column!r} may reveal labels{advice}" if finding.reads_labels else ""
+        return replace(finding, text=finding.saved + advice, logged=logged, answer=())
     return finding

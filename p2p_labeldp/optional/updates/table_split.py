@@ -31,7 +31,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.data.user_tables.columns.label_column import CLASSES_OPTION
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.divided_rows import Words
-from p2p_labeldp.data.user_tables.findings import LOST_BY_PANDAS, Finding, left_out_warnings, merged
+from p2p_labeldp.data.user_tables.findings import LOST_BY_PANDAS, Finding, left_out_warnings, merged, shown
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
@@ -92,12 +92,12 @@ class TableSplit:
             f" The command `{look}` shows such cells, and lines such as totals, to the table's owner.",
             python=" The table's owner can find such cells with value_counts() of pandas.",
         )
-        return [self.public.declaration, *(finding.wording for finding in self.remarks_with(findings)), fixed]
+        return [self.public.declaration, *(finding.wording for finding in shown(self.remarks_with(findings))), fixed]
 
     def remarks_with(self, findings: Sequence[Finding]) -> list[Finding]:
         """Returns the ``remarks``, followed by these findings about the unprotected rows."""
         where = f"in the {self.public.source}: "
-        return [*self.remarks, *(replace(finding, text=where + finding.wording) for finding in findings)]
+        return [*self.remarks, *(finding.after(where) for finding in findings)]
 
     def check_release(self) -> None:
         """Refuses a private release while a question is open. None depends on a protected cell."""
@@ -179,7 +179,7 @@ def of_pair(pair: table_pairs.TablePair, *, label: str) -> tuple[TableSplit, Use
     remarks = [Finding(text=note) for note in pair.notes]
     if protected.rows.may_hide_cells:
         unseen = about_unseen_cells(are_kept=HIDDEN_ROWS in protected.choices.keep)
-        remarks.append(replace(unseen, text=f"in {protected.name}: " + unseen.wording))
+        remarks.append(unseen.after(f"in {protected.name}: "))
     return replace(split, remarks=tuple(remarks)), table
 
 
@@ -225,7 +225,7 @@ def naming(source: Source, count: int) -> Iterator[None]:
     try:
         yield
     except UnsettledTable as exc:
-        raise UnsettledTable(replace(finding, text=f"{where}: " + finding.wording) for finding in exc.findings) from exc
+        raise UnsettledTable(finding.after(f"{where}: ") for finding in exc.findings) from exc
     except ConfigurationError as exc:
         if exc.field not in ("data.csv", "data.label") or exc.code == "no column":
             raise

@@ -158,6 +158,7 @@ def test_names_that_look_like_numbers_are_categories(tmp_path):
     assert column(looked(tmp_path, {"x": lambda i: ["1e+05", "20"][i % 2]}), "x").maximum == 1e5
 
 
+@pytest.mark.usefixtures("on_screen")
 def test_all_questions_come_at_once_and_the_ready_command_answers_them(tmp_path):
     cells = {
         "sleep": lambda i: i if i % 2 else "",

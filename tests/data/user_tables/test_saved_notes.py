@@ -108,6 +108,7 @@ def test_the_evidence_for_a_decimal_sign_is_the_same_in_any_order():
 
 
 @pytest.mark.medium
+@pytest.mark.usefixtures("on_screen")
 def test_titles_footnotes_and_examples_are_on_the_screen_and_in_no_file(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     header, *rows = lines_of(["units"])

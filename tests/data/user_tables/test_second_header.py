@@ -103,7 +103,7 @@ def test_a_python_caller_is_warned_and_a_data_frame_keeps_its_rows(is_frame, rec
     path = survey("home,smokes", "Response,Response")
     simulate(data=pd.read_csv(path) if is_frame else path, label="smokes", seed=1)
     [text] = [str(one.message) for one in recwarn if "second line of the header" in str(one.message)]
-    assert text.startswith("the first row is read as a person" if is_frame else "line 2 is left out")
+    assert text.startswith("the first row is read as a person" if is_frame else "the first row is left out")
 
 
 def test_the_frame_of_a_learner_keeps_its_rows():

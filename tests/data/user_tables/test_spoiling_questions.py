@@ -155,7 +155,7 @@ def test_missing_labels_in_python_can_be_a_lost_class(label, cause, as_array):
     frame = patients(state=[label] * 40)
     X, y = frame[["age", "bmi"]], frame["state"]
     X = X.to_numpy() if as_array else X
-    with pytest.raises(ConfigurationError, match=f"40 rows without a label.*{cause}"):
+    with pytest.raises(ConfigurationError, match=f": rows without a label.*{cause}"):
         simulate(X, y)
     assert simulate(X, y, settings={"data.leave_out": ["rows without a label"]}).result.peers == 128
 

@@ -198,6 +198,7 @@ def test_a_sign_that_can_mark_thousands_or_decimals_is_a_question(tmp_path):
         ({"label": lambda i: ["AA", "aa", "Aa"][i % 3]}, ("spelling", "label"), {"AA", "Aa", "--read"}),
     ],
 )
+@pytest.mark.usefixtures("on_screen")
 def test_a_question_names_its_cause_and_the_option_that_answers_it(tmp_path, more, question, names):
     assert questions(tmp_path, more) == {question}
     assert names <= named(refusal(tmp_path, more))
@@ -213,6 +214,7 @@ def test_a_question_names_its_cause_and_the_option_that_answers_it(tmp_path, mor
         ({"age": lambda i: 5}, "data.csv", {"label", "age"}),
     ],
 )
+@pytest.mark.usefixtures("on_screen")
 def test_a_table_without_classes_or_features_is_refused(tmp_path, more, field, names):
     error = refusal(tmp_path, more)
     assert (error.field, named(error)) == (field, names)
@@ -327,6 +329,7 @@ def test_the_split_depends_only_on_the_seed(tmp_path):
             found.split(seed=1, **wrong)
 
 
+@pytest.mark.usefixtures("on_screen")
 def test_a_frame_is_understood_as_a_file_is(tmp_path):
     pandas = pytest.importorskip("pandas")
     frame = pandas.DataFrame({

@@ -129,6 +129,7 @@ def test_an_invitation_of_another_protocol_is_refused(code, refusal, monkeypatch
         ("age,diagnosis\n50,yes\n51,no", "2 rows given"),
     ],
 )
+@pytest.mark.usefixtures("on_screen")
 def test_a_table_that_does_not_fit_is_refused(code, refusal, table, why):
     Path("patients.csv").write_text(table)
     line = refusal(*JOIN, "--code", code)

@@ -43,6 +43,7 @@ def join(monkeypatch, capsys):
         ("age,diagnosis\n61,yes\n47,no\n108,Total\n", "note", {"4", "Total"}),
     ],
 )
+@pytest.mark.usefixtures("on_screen")
 def test_notes_and_warnings_are_shown(join, text, start, names):
     Path("t.csv").write_text(text)
     status, _, screen = join("t.csv")
@@ -80,6 +81,7 @@ def test_a_class_of_the_study_is_a_class_whatever_its_name(join, name):
 
 
 @pytest.mark.parametrize(("option", "ages"), [("--leave-out", [55, 61]), ("--keep", [47, 55, 61])])
+@pytest.mark.usefixtures("on_screen")
 def test_hidden_rows_take_part_only_if_the_user_says_so(join, option, ages):
     hiding(Path("t.xlsx"), TABLE, rows=[2])
     status, rows, screen = join("t.xlsx")

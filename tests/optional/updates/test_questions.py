@@ -136,7 +136,7 @@ def test_several_rows_of_one_person_are_a_privacy_error_in_python(form):
 def test_a_class_that_pandas_has_lost_stops_python(form):
     table, public = people(), people(1)
     table.loc[:29, "ill"] = public.loc[:9, "ill"] = None
-    with pytest.raises(ConfigurationError, match=r"in the public rows: 10 rows without a label .*keep_default_na"):
+    with pytest.raises(ConfigurationError, match=r"in the public rows: rows without a label .*keep_default_na"):
         in_python(form, table, public)
     result = in_python(form, table, public, settings={"data.leave_out": ["rows without a label"]}).result
     assert (result.peers, result.unprotected) == (ROWS - 30, ROWS - 10)

@@ -149,6 +149,7 @@ def test_what_cannot_be_read_gets_a_fixed_value_unless_the_user_says_what_it_mea
     ],
 )
 @pytest.mark.filterwarnings("ignore:'outcome' is left out")  # by another label
+@pytest.mark.usefixtures("on_screen")
 def test_bad_input_is_one_line(table, overrides, complaint):
     with pytest.raises(ConfigurationError) as caught:
         split_of(patient_table.text(table).encode(), *overrides)

@@ -69,7 +69,7 @@ def write_all(directory):
     write(directory / "five.csv", rows[:5])
     write(directory / "gaps.csv", [[row[0], "" if i % 5 < 2 else row[1], *row[2:]] for i, row in enumerate(rows)])
     write(directory / "untold.csv", labelled(lambda i, label: "" if i % 5 < 2 else "ill"))
-    write(directory / "spelt.csv", labelled(lambda i, label: ["Yes", "no ", "yes"][i % 3]))
+    write(directory / "spelt.csv", labelled(lambda i, label: ["Yes", "no ", "yes", "Yes"][i % 4]))
     write(directory / "spaced.csv", labelled(lambda i, label: {"ill": "Yes", "well": "no "}[label]))
 
 

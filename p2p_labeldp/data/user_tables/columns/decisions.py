@@ -96,13 +96,17 @@ class Column:
         """Returns a phrase such as "3 rows" for the rows whose text has an index in ``codes``."""
         return counted(int(self.counts[codes].sum()), "row")
 
-    def note(self, text: str, *answer: str, open: bool = False, saved: str = "", kind: str = "") -> Finding:
+    def note(
+        self, text: str, *answer: str, open: bool = False, saved: str = "", logged: str = "", kind: str = ""
+    ) -> Finding:
         """Returns a note or question about this column.
 
         ``answer`` has the options that would settle it. ``saved`` follows the column's name in files; see ``Finding``.
+        A ``text`` that names a line needs ``logged``, because in a table that is sorted by its label, a line shows it.
         """
         saved = saved and f"{self.name!r}: " + saved
-        return Finding(text=text, column=self.name, answer=answer, open=open, saved=saved, kind=kind)
+        logged = logged if self.has_label else ""
+        return Finding(text=text, column=self.name, answer=answer, open=open, saved=saved, logged=logged, kind=kind)
 
     def read_as(self, what: str) -> tuple[str, str]:
         """Returns the arguments ``--read COLUMN:what`` for this column."""

@@ -28,6 +28,7 @@ from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.user_table import UserTable
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import label_details
 from p2p_labeldp.user_io.remedies import remedy
 from p2p_labeldp.user_io.wording import counted
 
@@ -64,9 +65,10 @@ def added_to(table: UserTable, rows: Rows, name: str, choices: Choices, labelled
     cells = Cells.of(replacements.get(text, text) for text in rows.column(name).rows(labelled))
     gaps = np.flatnonzero(np.array([is_missing(text) for text in cells.texts])[cells.codes])
     if len(gaps):
+        first = label_details.detail(f", first {rows.place(int(labelled[gaps[0]]))}")
         raise ConfigurationError(
-            f"column {name!r} has no value in {counted(len(gaps), 'row')}, first {rows.place(int(labelled[gaps[0]]))};"
-            " give each row a group, or remove these rows",
+            f"column {name!r} has no value in {counted(len(gaps), 'row')}{first}; give each row a group, or remove"
+            " these rows",
             field=GROUPS,
         )
     counts = dict(zip(cells.texts, cells.counts().tolist(), strict=True))

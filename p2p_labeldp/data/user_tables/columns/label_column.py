@@ -4,14 +4,15 @@ Unless the user gives the classes, they are read from the column, which makes pu
 differ in case, spaces or a full stop are one class. The user is asked about a rare class that looks mistyped, because
 every further class needs more noise for all labels.
 
-The name of a class with very few rows says that one of these people has it, so it stops a private release. A run saves
-its options, so an answer must not contain that name either. Nor may it remove the rows, because it is public who takes
-part. The answer names the other classes and ``OTHER``, which stands for every label that is not named.
+The classes are outside epsilon, so two tables that differ in one label must not be released with different classes. A
+private release therefore stops if two spellings of a class are about equally common, or if a class has very few rows.
+A run saves its options, so an answer must not contain the name of such a rare class. Nor may it remove the rows,
+because it is public who takes part. The answer names the other classes and ``OTHER``, which stands for all the rest.
 """
 
 import re
 import reprlib
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -34,12 +35,13 @@ from p2p_labeldp.data.user_tables.findings import (
     UnsettledTable,
     quoted,
     saved_notes,
-    short,
     table_error,
 )
-from p2p_labeldp.data.user_tables.printed_names import class_places, short_forms
+from p2p_labeldp.data.user_tables.printed_names import class_places
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.user_io.label_details import detail
+from p2p_labeldp.user_io.long_names import short_forms
 from p2p_labeldp.user_io.remedies import Wording, remedy
 from p2p_labeldp.user_io.wording import counted
 
@@ -51,6 +53,8 @@ MIN_NAMED = 5  # a class with fewer rows is named in a release only if the user 
 _MOST_LISTED = 5  # labels in one sentence
 FIELD = "data.label"
 CLASSES = "data.classes"
+CLASS_NAMES = "class names"
+"""Kind of the questions about classes whose spelling or type a single label could change."""
 CLASSES_OPTION = Wording("--classes", python="classes=")
 UNLABELLED = MISSING - {"-", "--", "."}
 """Texts for a missing label, unless the user gives them as classes. A dash can be a class: some tables have + and -."""
@@ -165,8 +169,9 @@ def examine(
         text = f"{subject} without a label in {name!r} {verb} no part"
         findings.append(Finding(text=text, column=name, kind="no label"))
     if word := next(filter(str.isalpha, gaps), None):
-        text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
-        findings.append(questions.note("no label", f"{text} classes with " + CLASSES_OPTION))
+        text = f" in {name!r} is read as no label, and it is public who has none; if it is a class, name all classes"
+        text += " with " + CLASSES_OPTION
+        findings.append(questions.note("no label", repr(word) + text, logged="a word" + text))
     if classes is None:
         space, more = _read(counts, questions)
         findings += more
@@ -200,15 +205,15 @@ def about_many_gaps(missing: int, rows: int, *, name: str) -> list[Finding]:
     """
     if missing < _GAPS_OF_A_CLASS * rows:
         return []
-    text = (
-        f"{missing / rows:.0%} of the rows have no label in {name!r}; if an empty cell stands for a class, fill it in,"
-    )
-    text += " because it is public who takes part"
+    share = f"{missing / rows:.0%}"
+    text = f" of the rows have no label in {name!r}; if an empty cell stands for a class, fill it in, because it is"
+    text += " public who takes part"
     accept = Wording(
         f"add {quoted(['--leave-out', UNLABELLED_ROWS])}", python=f"name {UNLABELLED_ROWS!r} in data.leave_out"
     )
     question = text + remedy("; if these labels are really missing, " + accept)
-    return [Finding(text=question, saved=text, column=name, kind="lost class", stops_release=True)]
+    sentences = Finding(text=share + question, saved=share + text, logged="many" + question)
+    return [replace(sentences, column=name, kind="lost class", stops_release=True)]
 
 
 def about_lost_class(cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None) -> list[Finding]:
@@ -221,10 +226,16 @@ def about_lost_class(cells: Sequence[str], *, name: str, classes: tuple[str, ...
     if not gaps:
         return []
     word = min(filter(str.isalpha, gaps), default=None)
-    cause = LOST_BY_PANDAS if word is None else f"{word!r} is read as no label, unless " + CLASSES_OPTION + " names it"
-    text = f"{counted(sum(gaps.values()), 'row')} without a label in {name!r} can be a lost class: " + cause
-    text += f"; if labels are really missing, remove these rows, or name {UNLABELLED_ROWS!r} in data.leave_out"
-    return [Finding(text=text, column=name, reads_labels=True, field=FIELD, kind="lost class", stops_release=True)]
+
+    def sentence(rows: str, named: str) -> str:
+        read = f"{named} is read as no label, unless " + CLASSES_OPTION + " names it"
+        text = f"{rows} without a label in {name!r} can be a lost class: " + (LOST_BY_PANDAS if word is None else read)
+        return (
+            text + f"; if labels are really missing, remove these rows, or name {UNLABELLED_ROWS!r} in data.leave_out"
+        )
+
+    question = Finding(text=sentence(counted(sum(gaps.values()), "row"), repr(word)), logged=sentence("rows", "a word"))
+    return [replace(question, column=name, reads_labels=True, field=FIELD, kind="lost class", stops_release=True)]
 
 
 def about_rare_values(classes: npt.NDArray[Any] | None, labels: npt.NDArray[np.integer]) -> list[Finding]:
@@ -232,9 +243,10 @@ def about_rare_values(classes: npt.NDArray[Any] | None, labels: npt.NDArray[np.i
     if classes is None or not (rare := classes[np.bincount(labels) < MIN_NAMED].tolist()):
         return []
     which = f"the classes {reprlib.repr(rare)} have" if rare[1:] else f"the class {reprlib.repr(rare[0])} has"
-    problem = f"{which} fewer than {MIN_NAMED} rows, and the result would show that somebody has such a label"
-    text = f"{problem}; join rare classes, or give classes=[...] with all that were possible"
-    return [Finding(text=text, field="y", kind="rare class", reads_labels=True, stops_release=True)]
+    problem = f" fewer than {MIN_NAMED} rows, and the result would show that somebody has such a label"
+    problem += "; join rare classes, or give classes=[...] with all that were possible"
+    question = Finding(text=which + problem, logged="a class has" + problem)
+    return [replace(question, field="y", kind="rare class", reads_labels=True, stops_release=True)]
 
 
 def places_among(texts: Sequence[str], classes: tuple[str, ...]) -> list[int]:
@@ -266,44 +278,62 @@ class _Questions:
         """Returns the ``--read`` arguments that replace ``text`` by ``reading``."""
         return "--read", f"{self.name}:{text}={reading}"
 
-    def note(self, kind: str, text: str, *answer: str, open: bool = False, field: str = FIELD) -> Finding:
+    def note(
+        self, kind: str, text: str, *answer: str, logged: str = "", open: bool = False, field: str = FIELD
+    ) -> Finding:
         """Returns a note or question that depends on single labels."""
-        return Finding(text=text, column=self.name, answer=answer, open=open, reads_labels=True, field=field, kind=kind)
+        sentences = Finding(text=text, logged=logged, reads_labels=True)
+        return replace(sentences, column=self.name, answer=answer, open=open, field=field, kind=kind)
 
     def unknown(self, counts: dict[str, int], classes: Sequence[str]) -> Finding:
         """Returns a question about labels that are not among the given classes. ``counts`` has their rows."""
         label = next((text for text in counts if counts[text] >= MIN_NAMED), min(counts))
-        text = f"{label[:40]!r} in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
+        problem = f" in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
+        as_other = remedy(f"; or count it as {OTHER} with {quoted(_with_other(classes))}")
+        text = repr(label[:40]) + problem
         answer = self.read(label, "")
         if counts[label] < MIN_NAMED:
             answer = _with_other(classes)
-            text += remedy(f"; or count it as {OTHER} with {quoted(answer)}")
+            text += as_other
         if "," in label:
             text += remedy(f"; in --classes, {HOW_TO_NAME_A_COMMA}")
-        return self.note("unknown class", text, *answer, open=True, field=CLASSES)
+        return self.note(
+            "unknown class", text, *answer, logged="a label" + problem + as_other, open=True, field=CLASSES
+        )
 
     def as_other(self, texts: Sequence[str]) -> Finding:
         """Returns a note on the labels that count as ``OTHER``, among which the user would see a forgotten class."""
         verb = "count" if texts[1:] else "counts"
         return self.note("other class", f"in {self.name!r}, {_listed(texts)} {verb} as the class {OTHER}")
 
-    def too_rare(self, counts: dict[str, int], common: Sequence[str]) -> Finding:
+    def too_rare(self, counts: dict[str, int], answer: Sequence[str]) -> Finding:
         """Returns the question about classes whose names would be about a few people. ``counts`` has their rows."""
         label, *more = counts
         subject = f"labels {_listed(list(counts))} have fewer than {MIN_NAMED} rows each"
         text = subject if more else f"label {label!r} has fewer than {MIN_NAMED} rows"
-        answer = _with_other(common) if common else ()
         it = "them" if more else "it"
         text += ", and the names of classes are public" + remedy(f"; {quoted(answer)} hides {it}" if answer else "")
         text += f"; you can merge {it} with another class in the table, or name all classes with " + CLASSES_OPTION
-        return replace(self.note("rare class", text, *answer, field=CLASSES), stops_release=True)
+        logged = f"a class of {self.name!r} has fewer than {MIN_NAMED} rows, and the names of classes are public; name"
+        logged += " the classes with " + CLASSES_OPTION + f", where {OTHER} stands for all that you do not name"
+        return replace(self.note("rare class", text, *answer, logged=logged, field=CLASSES), stops_release=True)
+
+    def close_spellings(self, rivals: Sequence[str], answer: Sequence[str]) -> Finding:
+        """Returns the question about a class whose name a single label could change."""
+        problem = " about equally often, so a single label could decide its public name"
+        advice = "; name the classes with " + CLASSES_OPTION
+        text = f"a class of {self.name!r} is spelled {_listed(rivals)}" + problem
+        text += remedy(f"; add {quoted(answer)}", python=advice.python)
+        logged = f"a class of {self.name!r} is spelled in several ways" + problem + advice
+        return replace(self.note(CLASS_NAMES, text, *answer, logged=logged, field=CLASSES), stops_release=True)
 
     def one_or_two(self, text: str, other: str) -> Finding:
         """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
         answer = self.read(text, other)
         question = f"column {self.name!r} has the classes {other!r} and {text!r}; if they are the same class"
-        merge = Wording(f"add {quoted(answer)}", python="write them alike")
-        return self.note("spelling", f"{question}, " + merge + "; if not, rename one", *answer, open=True)
+        question += ", " + Wording(f"add {quoted(answer)}", python="write them alike") + "; if not, rename one"
+        logged = f"two classes of {self.name!r} differ only in case; write them alike, or rename one"
+        return self.note("spelling", question, *answer, logged=logged, open=True)
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
         """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
@@ -315,7 +345,8 @@ class _Questions:
         # Only the user can answer for other pairs.
         sure = spellings.is_slip(text, meant) or spellings.abbreviated([text, meant])
         asked = f"label {text!r} occurs {often}; did you mean {meant!r}?" + remedy(f" Then {options}")
-        return self.note("typing error", asked, *(answer if sure else ()), open=True)
+        logged = f"a label in {self.name!r} looks like a typing error; correct it, or name the classes with "
+        return self.note("typing error", asked, *(answer if sure else ()), logged=logged + CLASSES_OPTION, open=True)
 
     def rare(self, text: str) -> Finding:
         """Returns a note that a class has few rows, with the options that merge or remove it."""
@@ -331,7 +362,7 @@ def _with_other(classes: Sequence[str]) -> tuple[str, str]:
 
 def _listed(texts: Sequence[str]) -> str:
     more = f" and {len(texts) - _MOST_LISTED:,} more" if texts[_MOST_LISTED:] else ""
-    return ", ".join(repr(short(text, 40)) for text in texts[:_MOST_LISTED]) + more
+    return ", ".join(map(repr, short_forms(texts[:_MOST_LISTED], 40))) + more
 
 
 def _label_space_of(classes: tuple[str, ...]) -> LabelSpace:
@@ -348,16 +379,21 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     rows = sum(counts.values())
     numeric = all(spellings.plain_number(text) is not None for text in counts)
     same, ambiguous = ({}, []) if numeric else spellings.merged(counts)
-    classes = _sorted_number_texts(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
+    usual = [text for text in counts if text not in same]
+    # One label such as '1..' must not turn numbers into texts, which have another order.
+    is_ordered_as_numbers = all(spellings.plain_number(text) is not None for text in usual)
+    classes = _sorted_number_texts(usual) if is_ordered_as_numbers else tuple(sorted(usual))
     if len(classes) == 1:
         where = "every row" if rows == len(questions.cells) else "every row that has a label"
-        problem = f"column {name!r} says {classes[0][:40]!r} in {where}; two classes or more are needed"
+        said = detail(repr(classes[0][:40]), "the same")
+        problem = f"column {name!r} says {said} in {where}; two classes or more are needed"
         raise ConfigurationError(problem, field=FIELD, code="one class")
     if len(classes) > MAX_READ or (len(classes) > 2 and len(classes) > rows / 5):
         for_numbers = f"; to estimate a number, see {RATINGS_RECIPE}" if numeric else ""
+        values = detail(f"{len(classes)} different values, too many", "too many different values")
         raise ConfigurationError(
-            f"column {name!r} has {len(classes)} different values, too many for classes; group them into ranges (low,"
-            f" high), or name up to {MAX_CLASSES} with " + CLASSES_OPTION + for_numbers,
+            f"column {name!r} has {values} for classes; group them into ranges (low, high), or name up to"
+            f" {MAX_CLASSES} with " + CLASSES_OPTION + for_numbers,
             field=FIELD,
         )
     words = spellings.abbreviated(classes)
@@ -372,20 +408,39 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     typos = {} if numeric else {**dict(spellings.mistyped(by_class)), **words}
     unsettled = [text for text in typos if text not in questions.replacements]
     findings += [questions.mistyped(text, typos[text], by_class[text]) for text in unsettled]
-    named = {normalised(text) for text in (OTHER, *questions.replacements.values())}  # by the user
+    named = {normalised(text) for text in questions.replacements.values()}  # by the user
     too_rare = {one: rows for one, rows in by_class.items() if rows < MIN_NAMED and normalised(one) not in named}
     if len(classes) - len(typos) > 2:
         few = [one for one, rows in by_class.items() if rows < FEW and one not in typos and one not in too_rare]
         findings += [questions.rare(one) for one in few]
     if any(finding.open for finding in findings):  # their answers can change the classes
         return None, findings
-    if too_rare:
-        hidden = set(map(normalised, too_rare))
-        findings.append(questions.too_rare(too_rare, [one for one in classes if normalised(one) not in hidden]))
-    listed = ", ".join(short(one, 40) for one in classes)
+    unstable = _about_unstable(classes, too_rare, {} if numeric else _rivals(counts, same), questions)
+    listed = ", ".join(short_forms(classes, 40))
     public = f"classes {listed}: taken from column {name!r}, so it is public that they occur"
     public += remedy("; to avoid this, name them with " + CLASSES_OPTION)
-    return LabelSpace(classes=classes), [Finding(text=public, column=name, kind="classes"), *findings]
+    about_classes = Finding(text=public, column=name, kind="classes", reads_labels=bool(unstable))
+    return LabelSpace(classes=classes), [about_classes, *findings, *unstable]
+
+
+def _rivals(counts: dict[str, int], same: dict[str, str]) -> dict[str, list[str]]:
+    """Returns the spellings among which one label decides, by the normalised name of each class that has such."""
+    by_class: defaultdict[str, dict[str, int]] = defaultdict(dict)
+    for text, rows in counts.items():
+        by_class[normalised(same.get(text, text))][text] = rows
+    return {name: rivals for name, rows in by_class.items() if (rivals := spellings.close_rivals(rows))}
+
+
+def _about_unstable(
+    classes: Sequence[str], too_rare: dict[str, int], rivals: dict[str, list[str]], questions: _Questions
+) -> list[Finding]:
+    """Returns the questions about classes that one label could change. One answer settles them all."""
+    hidden = set(map(normalised, too_rare))
+    # The answer is saved, so it takes the last of the rivals, and not the most frequent one.
+    common = [rivals.get(normalised(one), [one])[-1] for one in classes if normalised(one) not in hidden]
+    answer = () if not common else _with_other(common) if too_rare else ("--classes", as_list(common))
+    findings = [questions.close_spellings(texts, answer) for name, texts in rivals.items() if name not in hidden]
+    return [*findings, questions.too_rare(too_rare, answer)] if too_rare else findings
 
 
 def _sorted_number_texts(numbers: Iterable[str]) -> tuple[str, ...]:

@@ -192,13 +192,14 @@ def _question(column: Column, words: list[int]) -> Decision:
     if _can_be_categories(column):
         options.append(column.say_read("category"))
     options.append(f"or {quoted(['--leave-out', name])}")
-    evidence = f"{text[:40]!r} in {column.place(example)}{more}"
-    hint = remedy(f"; or {', '.join(options)}")
+    problem = f"column {name!r} holds numbers, but {text[:40]!r}"
+    advice = f"{more}; put a number or nothing there" + remedy(f"; or {', '.join(options)}")
     finding = column.note(
-        f"column {name!r} holds numbers, but {evidence}; put a number or nothing there" + hint,
+        f"{problem} in {column.place(example)}" + advice,
         *_suggestion(column, words, has_answers=bool(answers)),
         open=True,
         saved="its numbers are mixed with texts",
+        logged=problem + advice,
         kind="words",
     )
     return Decision(summary=column.summary("left out", why="it mixes numbers with texts"), findings=[finding])
@@ -251,9 +252,11 @@ def _units(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
     codes = sorted({unit_of(unit): spelt[unit] for unit in sorted(spelt, key=lambda unit: -spelt[unit])}.values())
     if len(codes) > 1:
         examples = " and ".join(f"{texts[code]!r} in {column.place(code)}" for code in codes[:2])
-        text = f"column {name!r} has several units: {examples}; convert them to one"
-        text += remedy(f"; or {quoted(['--leave-out', name])}")
-        return [column.note(text, "--leave-out", name, open=True, saved="it has several units", kind="several units")]
+        problem = f"column {name!r} has several units: "
+        advice = "; convert them to one" + remedy(f"; or {quoted(['--leave-out', name])}")
+        logged = problem + " and ".join(repr(texts[code]) for code in codes[:2]) + advice
+        text, saved = problem + examples + advice, "it has several units"
+        return [column.note(text, "--leave-out", name, open=True, saved=saved, logged=logged, kind="several units")]
     saved = "its numbers are read without their unit"
     notes = [
         column.note(f"{name!r}: {texts[i]!r} is read as {values[i]:.15g}", saved=saved, kind="unit") for i in codes
@@ -266,7 +269,8 @@ def _units(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
         others = values[np.isfinite(values) & (values > 0) & ~small]
         if small.any() and (values[bare].max() <= 1 or others.min() > 10 * values[small].max()):
             doubt = "it is in percent, but has numbers up to 1 without %; if they are fractions, multiply by 100"
-            notes.append(column.note(f"{name!r}: {doubt}: {column.places(small)}", saved=doubt, kind="fractions"))
+            said = f"{name!r}: {doubt}"
+            notes.append(column.note(f"{said}: {column.places(small)}", saved=doubt, logged=said, kind="fractions"))
     return notes
 
 

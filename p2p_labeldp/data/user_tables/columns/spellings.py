@@ -60,6 +60,13 @@ def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, s
     return same, unsure
 
 
+def close_rivals(counts: Mapping[str, int]) -> list[str]:
+    """Returns those spellings of one word that a change of one row could make the most frequent; none if only one."""
+    most = max(counts.values())
+    rivals = sorted(text for text, rows in counts.items() if most - rows <= 2)  # one loses the row, another gains it
+    return rivals if rivals[1:] else []
+
+
 def abbreviated(texts: Collection[str]) -> dict[str, str]:
     """Maps each common abbreviation among ``texts`` to its full word, if that word is among them too."""
     texts = sorted(texts)

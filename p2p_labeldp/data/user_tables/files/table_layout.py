@@ -19,6 +19,7 @@ from p2p_labeldp.data.user_tables.files.records import Part, Record, Records, ch
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.data.user_tables.printed_names import PrintedColumns, visible_form
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.user_io import label_details
 from p2p_labeldp.user_io.wording import counted
 
 NO_ROWS = "no rows"  # code of the error
@@ -98,7 +99,8 @@ def header_of(
         place = checked_place
     names = cells[place]
     if names and all(number(name, "") for name in names if name):
-        raise table_error(f"the first line holds numbers ({', '.join(names[:3])}, ...) and no names; add a header line")
+        cells_shown = label_details.detail(f" ({', '.join(names[:3])}, ...)")  # one can be a label
+        raise table_error(f"the first line holds numbers{cells_shown} and no names; add a header line")
     notes = []
     if place:
         first = next((name for name in cells[0] if name), "")

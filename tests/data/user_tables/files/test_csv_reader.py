@@ -142,6 +142,7 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (b"%PDF-1.7", "PDF", {"table.csv"}),
     ],
 )
+@pytest.mark.usefixtures("on_screen")
 def test_a_file_without_a_table_is_refused_in_one_sentence_that_names_the_cause(tmp_path, content, cause, names):
     sentence = refused(tmp_path, content)
     assert (cause in sentence, named(sentence)) == (True, names)
