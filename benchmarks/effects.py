@@ -151,18 +151,20 @@ def rounds(name: str, table: pd.DataFrame, label: str, trials: int) -> Iterator[
 
 
 def rounds_with_far_cell(name: str, trials: int) -> Iterator[dict[str, Any]]:
-    """Like ``rounds``, for an invented table in which the columns of numbers take turns to have a far cell."""
+    """Like ``rounds``, for an invented table in which a random column of numbers has a far cell."""
     people, intercept, known = INVENTED[name]
     table = invent(name, people)
-    columns = itertools.cycle(table.columns.intersection(["age", "bmi", "marker", "smoker"]))
+    rng = np.random.default_rng(0)
     seeds = itertools.count(people)
     for way, factor in itertools.product(WAYS, FACTORS):
-        column = next(columns)
+        column = str(rng.choice([one for one in table if one not in ("ward", "label")]))
         row = table.index[table[column] >= table[column].mean()][0]
         right = float(table.loc[row, column])
         far = right * factor
         cell = far if abs(far) < MAX_NUMBER else right
-        prepared = prepare(table.assign(**{column: table[column].mask(table.index == row, cell)}), "label", 1.0, way)
+        prepared = prepare(
+            table.assign(**{column: np.where(table.index == row, cell, table[column])}), "label", 1.0, way
+        )
         names = prepared.split.feature_names or ()
         true_features, reported = prepared.split.train_features.copy(), prepared.split.train_features.copy()
         place = np.abs(reported[:, names.index(column)] - cell).argmin(), names.index(column)

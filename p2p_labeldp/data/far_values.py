@@ -25,6 +25,7 @@ from p2p_labeldp.user_io.wording import counted, in_quotes
 Floats = npt.NDArray[np.float64]
 
 _GAP = 5.0
+_FEW_ROWS = 60  # with which the gap must be twice as large, because few rows show little of a tail
 _GAP_ROWS = 5  # over which a gap can spread, so that several far values do not hide each other
 _MOST_FAR = 0.1  # share of the rows that differ from the median; more are a part of the population
 _MOST_BEYOND_GAP = 0.4  # the same share for ``is_squeezed``; about half are simply a second kind of people
@@ -80,12 +81,14 @@ def _of_ordered(ordered: Floats, most_far: float) -> Bounds:
     distances = ordered - median[:, None]
     np.abs(distances, out=distances).sort()
     distances = distances[:, ::-1]
-    most = np.where(_is_indicator(ordered), 0, most_far * np.count_nonzero(distances, axis=1))
+    differing = np.count_nonzero(distances, axis=1)
+    most = np.where(_is_indicator(ordered), 0, most_far * differing)
+    gap = _GAP * (1 + _FEW_ROWS / np.maximum(differing, 1))
 
     ranks = np.arange(1, int(count * most_far) + 1)
     inner = distances[:, np.minimum(ranks + np.minimum(ranks, _GAP_ROWS), count) - 1]
-    has_gap = (distances[:, : len(ranks)] > _GAP * inner) & (inner > 0) & (ranks <= most[:, None])
-    reach = _GAP * np.where(has_gap, inner, distances[:, :1]).min(axis=1)
+    has_gap = (distances[:, : len(ranks)] > gap[:, None] * inner) & (inner > 0) & (ranks <= most[:, None])
+    reach = gap * np.where(has_gap, inner, distances[:, :1]).min(axis=1)
     reach[most < 1] = np.inf
 
     bounds = Bounds(median - reach, median + reach)

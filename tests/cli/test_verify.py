@@ -53,7 +53,7 @@ def test_each_check_has_one_line(one, capsys):
     lines = [line.split("  ") for line in out.splitlines()]
     assert (status, err) == (0, "")
     assert [line[0].strip() for line in lines][:4] == ["signature", "settings", "deltas", "fewest members"]
-    assert len(lines) == 19
+    assert len(lines) == 20
     assert "FAILED" not in out
     assert out.startswith("signature       not checked  unsigned: run on an in-memory network")
 

@@ -18,7 +18,7 @@ _PRINTED_NAMES = {
 """Plain names of checks, by their names in ``--json``."""
 _ROUTINE = frozenset({
     *("terms", "deltas", "holding minima", "flips", "epsilons", "config.json", "result.json", "facts", "sizes"),
-    *("reports", "outcomes", "noisy.csv", "who asked whom", "receipts", "model", "files"),
+    *("reports", "outcomes", "noisy.csv", "who asked whom", "receipts", "effects", "model", "files"),
 })  # fmt: skip
 """Checks of which the short form gives only the name if they pass. The others state a guarantee or its conditions."""
 
