@@ -5,6 +5,7 @@ from hypothesis import given, settings, strategies
 from rich.cells import cell_len
 
 from p2p_labeldp.user_io.long_names import short_forms
+from p2p_labeldp.user_io.wording import in_quotes
 
 QUESTION = "Which of these have you used in the last year?"
 
@@ -48,3 +49,11 @@ def test_different_names_stay_different_and_fit(names, width):
     assert len(set(shown)) == len(set(names))
     assert all(cell_len(one) <= width for one in shown)
     assert all(one == name for one, name in zip(shown, names, strict=True) if cell_len(name) <= width)
+
+
+@pytest.mark.parametrize(
+    ("name", "quoted"),
+    [("yes", "'yes'"), ("it's", '"it\'s"'), ("it's 5\"", "“it's 5\"”"), ("a\\b", "'a\\b'"), ("a\nb", "'a\\nb'")],
+)
+def test_a_quoted_name_gets_a_backslash_only_for_what_cannot_be_printed(name, quoted):
+    assert in_quotes(name) == quoted

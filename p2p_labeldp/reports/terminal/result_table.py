@@ -15,13 +15,15 @@ from p2p_labeldp.results.risk_figures import RiskFigures
 from p2p_labeldp.results.rounding import digits_up, places_up
 from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Usefulness, Verdict
+from p2p_labeldp.user_io.long_names import short_forms
 from p2p_labeldp.user_io.remedies import Reader
-from p2p_labeldp.user_io.wording import counted, in_quotes, printable
+from p2p_labeldp.user_io.wording import counted, in_quotes
 
 SEEDED = "seeded run: these labels are not private"
 UNVERIFIED = "the data set differs from the published one"
 ADVICE = "What would help:"
 MOST_CLUSTERS = 9  # that are listed one by one
+_CLASS_IN_A_CELL = 23  # columns; a class stands in a row and in a heading
 _TONES = {Usefulness.USEFUL: Tone.GOOD, Usefulness.HARDLY: Tone.WARNING, Usefulness.NONE: Tone.BAD}
 
 
@@ -252,10 +254,11 @@ def _accuracy(result: Result, *, verbose: bool) -> str:
 
 def _classes(verdict: Verdict) -> TextTable:
     """Returns the correct predictions of each class, beside those of always predicting the most frequent class."""
+    labels = [one.label for one in verdict.classes]
+    names = dict(zip(labels, short_forms(labels, _CLASS_IN_A_CELL), strict=True))
     rows = []
     for one in verdict.classes:
         baseline = one.rows if one.label == verdict.commonest else 0
-        name = one.label if printable(one.label) == one.label else in_quotes(one.label)
-        rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
+        rows.append([names[one.label], f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
     title = "held-out rows, with noise" if verdict.has_noise else "held-out rows"
-    return TextTable(rows, (title, "correct", f"always {in_quotes(verdict.commonest)}"))
+    return TextTable(rows, (title, "correct", f"always {in_quotes(names[verdict.commonest])}"))
