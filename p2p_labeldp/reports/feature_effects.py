@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from rich.cells import cell_len
 
+from p2p_labeldp.data import far_values
 from p2p_labeldp.reports.terminal.layout import Part, TextTable
 from p2p_labeldp.results import effect_lists, separation
 from p2p_labeldp.results.effects import Effects, FeatureEffect
@@ -35,13 +36,13 @@ class SeparationTable(NamedTuple):
 
 
 def in_brief(result: Result) -> list[str]:
-    """Returns a short sentence that names the mixed columns. An odds ratio does show how much its column matters."""
-    estimated = {one.column for one in stated(result.effects)}
-    names = [name for name in separation.mixed(result.separation) if name not in estimated]
-    if not names:
-        return []
-    matter = "matter" if names[1:] else "matters"
-    return [f"The model cannot show how much {separation.listed(names, _NAMES_IN_BRIEF, result.separation)} {matter}."]
+    """Returns a short sentence on far values, and one that names the mixed columns, as far as there are any."""
+    sentences = [f"{far_values.note(result.far_values)}."] if result.far_values else []
+    estimated = {one.column for one in stated(result.effects)}  # an odds ratio does show how much its column matters
+    if names := [name for name in separation.mixed(result.separation) if name not in estimated]:
+        listed = separation.listed(names, _NAMES_IN_BRIEF, result.separation)
+        sentences.append(f"The model cannot show how much {listed} {'matter' if names[1:] else 'matters'}.")
+    return sentences
 
 
 def in_full(result: Result) -> list[Part]:

@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.data import far_values
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.columns.column_readings import CategoryColumn, ListColumn, NumberColumn
 from p2p_labeldp.mechanisms import kinds, masked_counts, no_privacy, uniform_rr
@@ -94,8 +95,11 @@ def _page(
     if len(noisy.labels):
         origin = _ORIGINS.get(str(result.mechanism), _OTHER_ORIGIN)
         opening += f" noisy.csv is a training set of {rows}, each with one person's features and a {label}. {origin}"
+        columns = list(_columns(noisy, classes, reading))
+        if result.far_values:
+            columns.append(("far values", f"{far_values.note(result.far_values)}, but noisy.csv is as reported"))
         sections = {
-            "COLUMNS OF noisy.csv": _entries(_columns(noisy, classes, reading)),
+            "COLUMNS OF noisy.csv": _entries(columns),
             **sections,
             "WHAT YOU CAN LEARN": _paragraphs(_analysis(result, len(noisy.labels), len(classes))),
         }

@@ -90,3 +90,9 @@ def test_a_mixed_column_with_an_odds_ratio_gets_no_second_answer():
     assert "cannot show" not in text
     assert '<th scope="row">ward</th><td>the clusters mix it</td>' in text
     assert re.search(r'<a href="#(r1-features)">Effect of each feature</a>.*<h2 id="\1">', text, re.DOTALL)
+
+
+@pytest.mark.parametrize("describe", [feature_effects.in_brief, feature_effects.in_full])
+def test_the_terminal_names_far_values_also_without_effects(describe):
+    (sentence,) = describe(result_with(None, far_values={"age": 1}))
+    assert sentence.startswith("'age' has 1 value far from all others;")

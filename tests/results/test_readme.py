@@ -202,6 +202,11 @@ def test_an_open_or_unfinished_round_says_so(iris):
     assert "was not complete" in words
 
 
+def test_far_values_are_named_because_the_table_still_has_them(iris):
+    assert "far values 'age' has 2 values far from all others;" in page_of(iris, far_values={"age": 2})
+    assert "far values" not in page_of(iris)
+
+
 def test_held_out_rows_with_a_larger_epsilon_are_named(iris):
     accuracy = msgspec.structs.replace(iris.result.accuracy, epsilon=2.5)
     assert "only tested the model have epsilon = 2.500" in page_of(iris, accuracy=accuracy)

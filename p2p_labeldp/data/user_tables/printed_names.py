@@ -12,19 +12,13 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 
 from p2p_labeldp.data.user_tables.columns.spellings import folded, normalised
-from p2p_labeldp.user_io import long_names
-from p2p_labeldp.user_io.long_names import ELLIPSIS
+from p2p_labeldp.user_io.long_names import ELLIPSIS, short_forms
 from p2p_labeldp.user_io.wording import printable, straightened, unescaped, without_invisible
 
 LOOK_WIDTH = 38
 """Columns of a terminal that ``look`` gives to a name. Of 80, that leaves 31 to say how it is read."""
 _SHORTEST_CUT = 30  # characters of a name that was cut off; a shorter one has dots of its own, as in "I feel..."
 _CHANGED_ASCII = re.compile(r"[\\`]|--")
-
-
-def short_forms(names: Iterable[str], width: int = LOOK_WIDTH) -> list[str]:
-    """Returns the names as ``look`` prints them."""
-    return long_names.short_forms(names, width)
 
 
 def visible_form(name: str) -> str:
@@ -80,7 +74,7 @@ class PrintedColumns:
     def _names_of_short_form(self) -> dict[str, set[str]]:
         names: dict[str, set[str]] = {}
         for stops_as_spaces in (True, False):
-            forms = long_names.short_forms(self._names, LOOK_WIDTH, stops_as_spaces=stops_as_spaces)
+            forms = short_forms(self._names, LOOK_WIDTH, stops_as_spaces=stops_as_spaces)
             for name, shown in zip(self._names, forms, strict=True):
                 names.setdefault(visible_form(shown), set()).add(name)
         return names
