@@ -45,7 +45,7 @@ class _SavedClasses(msgspec.Struct):
 class Kept:
     """The files that a statement is compared with. ``reports`` has cluster and label of each row in ``noisy.csv``.
 
-    These labels are indices into the classes, as in the events. ``lacks_classes`` says that no file names the classes,
+    These labels are indices into the ``classes``, as in the events. ``lacks_classes`` says that no file names them,
     so that the labels of the file were taken for indices. Each other label has its own negative number.
     """
 
