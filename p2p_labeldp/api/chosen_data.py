@@ -27,7 +27,7 @@ from p2p_labeldp.config.resolver import resolve
 from p2p_labeldp.config.table_preview import choices_of
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
-from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, REPEATED_PEOPLE, UNLABELLED_ROWS, columns_named
+from p2p_labeldp.data.user_tables.choices import ABOUT_PEOPLE, HIDDEN_ROWS, UNLABELLED_ROWS, columns_named
 from p2p_labeldp.data.user_tables.columns import label_column
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import rows_of
@@ -175,7 +175,7 @@ def kept_in(features: Any, resolved: Resolved) -> tuple[str, ...]:
     data = resolved.config.data
     kept = []
     for name in data.keep:
-        if not header.names and re.fullmatch(rf"x?\d*\*|x\d+|{REPEATED_PEOPLE}", name):
+        if not header.names and (name in ABOUT_PEOPLE or re.fullmatch(r"x?\d*\*|x\d+", name)):
             kept.append(name)
         elif not header.names:
             problem = f"data.keep has no effect on {name!r}, because the columns of an array are x0, x1 and so on"

@@ -46,8 +46,10 @@ def check(
     publication = replace(public_columns.read(X, names, labels), are_different_people=has_peers)
     dangers = gate.examine(publication)
     if len(labels) <= _TOY_ROWS:
-        dangers = tuple(danger for danger in dangers if danger.kind is not gate.DangerKind.REVEALS_LABELS)
-    findings = [*_about_order(labels), *label_column.about_rare_values(found_classes, labels)]
+        dangers = tuple(danger for danger in dangers if danger.kind not in gate.ABOUT_LABELS and not danger.without)
+    # A shuffle would only hide that rows were appended, so the order is asked about once they are gone.
+    is_made = any(danger.kind is gate.DangerKind.INVENTED_ROWS for danger in dangers)
+    findings = [*([] if is_made else _about_order(labels)), *label_column.about_rare_values(found_classes, labels)]
     findings += [replace(one, field="X") for one in danger_wording.about(dangers, kept, python="keep")]
     if groups is not None:
         findings += about_groups(groups, X, labels, public_columns.whole(X, publication, kept))
@@ -55,10 +57,10 @@ def check(
 
 
 def check_copies(X: Any, y: Any, *, keep: Collection[str]) -> None:
-    """Refuses the rows of a private ``federate`` if they were drawn several times. Their features are private."""
+    """Refuses the rows of a private ``federate`` if they were made of others. Their features are private."""
     labels = Cells.of(map(str, np.asarray(y, dtype=object).ravel())).codes.astype(np.int64)
     dangers = gate.examine(public_columns.read(X, public_columns.names_of(X, len(labels)), labels))
-    copies = (danger for danger in dangers if danger.kind is gate.DangerKind.COPIES)
+    copies = (danger for danger in dangers if danger.kind in gate.ABOUT_MADE_ROWS and not danger.without)
     release_questions.refuse(danger_wording.about(copies, keep), field="X")
 
 
@@ -74,5 +76,6 @@ def _about_order(labels: Ids) -> list[Finding]:
     if not (pattern := telling_order.describe(labels)):
         return []
     problem = f"{pattern}, and the result keeps their order, so a row's position reveals its true label"
-    text = f"{problem}; shuffle first with X, y = sklearn.utils.shuffle(X, y), without a seed"
-    return [Finding(text=text, field="y", kind=DISCLOSURE, reads_labels=True, stops_release=True)]
+    shuffle = "shuffle first with X, y = sklearn.utils.shuffle(X, y), without a seed"
+    text = f"{problem}; {shuffle}, unless rows were added to enlarge a class: remove those"
+    return [Finding(text=text, logged=text, field="y", kind=DISCLOSURE, reads_labels=True, stops_release=True)]

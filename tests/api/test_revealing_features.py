@@ -41,7 +41,7 @@ def test_a_label_left_in_the_table_of_a_configuration_stops_a_private_run(tmp_pa
 @pytest.mark.parametrize("numbers", [np.arange(100), 1001 + np.delete(np.arange(103), [5, 50, 51])])
 @pytest.mark.filterwarnings("error")  # so nothing runs after the warning
 def test_a_running_number_gets_a_warning(function, numbers):
-    with pytest.raises(UserWarning, match="'x1' has a whole number of its own"):
+    with pytest.raises(UserWarning, match="'x1' has a number of its own"):
         function(X=np.column_stack([AGES, numbers]), y=LABELS)
 
 

@@ -29,6 +29,9 @@ SECOND_HEADER = "second header"
 """Stands in ``--keep`` for a first row that looks like a further line of the header."""
 REPEATED_PEOPLE = "several rows"
 """Says in ``--keep`` that several rows of one person may be released. Keeping their code would publish it."""
+DIFFERENT_PEOPLE = "different people"
+"""Says in ``--keep`` that rows which share a code, or are equal, belong to different people."""
+ABOUT_PEOPLE = (REPEATED_PEOPLE, DIFFERENT_PEOPLE)
 KINDS = ("number", "category")
 _FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
@@ -47,7 +50,7 @@ class Choices:
         keep: Columns that are features though they look like identifiers or have many missing values. ``*`` as above.
             ``HIDDEN_ROWS`` here or in ``leave_out`` says whether the hidden rows of a workbook take part.
             ``SECOND_HEADER`` here says that the first row is a person. A whole name also answers a question about
-            what the column reveals, and ``REPEATED_PEOPLE`` the one about several rows of one person.
+            what the column reveals, and ``ABOUT_PEOPLE`` the one about several rows of one person.
         read: Replacements for cell texts, and column types: ``COLUMN:TEXT=REPLACEMENT``, ``COLUMN:TEXT=`` for a missing
             value, ``COLUMN:number`` or ``COLUMN:category``.
         sheet: Sheet of a workbook, by name.
@@ -108,7 +111,7 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     """Returns the columns that match ``names``. ``*`` matches any characters, unless it is part of a column's name."""
     matches: set[str] = set()
     for name in names:
-        of_option = (UNLABELLED_ROWS,) if key == "data.leave_out" else (SECOND_HEADER, REPEATED_PEOPLE)
+        of_option = (UNLABELLED_ROWS,) if key == "data.leave_out" else (SECOND_HEADER, *ABOUT_PEOPLE)
         means_rows = name in (HIDDEN_ROWS, *of_option)
         is_left_out_anyway = key == "data.leave_out" and name in rows.unreadable
         if (means_rows or is_left_out_anyway) and name not in rows.names:
@@ -119,12 +122,12 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
 
 
 def kept_by_name(choices: Choices, rows: Rows) -> frozenset[str]:
-    """Returns the columns that may be public whatever they reveal, and ``REPEATED_PEOPLE`` if that is kept.
+    """Returns the columns that may be public whatever they reveal, and those of ``ABOUT_PEOPLE`` that are kept.
 
     A pattern does not count. It is usually written to use columns with many gaps, and says nothing of a leak in one.
     """
     columns = filter(None, map(rows.find, choices.keep))
-    return frozenset([*columns, *({REPEATED_PEOPLE} & set(choices.keep))])
+    return frozenset([*columns, *set(choices.keep).intersection(ABOUT_PEOPLE)])
 
 
 def _matching(pattern: str, rows: Rows) -> list[str]:
@@ -156,13 +159,13 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
         raise table_error("the workbook hides all rows; remove its filter, or " + option)
     hides = f"the workbook hides {len(rows.hidden_rows)} of {len(rows)} rows, first {rows.place(rows.hidden_rows[0])}"
     if HIDDEN_ROWS in choices.leave_out:
-        note = Finding(text=f"{hides}; they take no part", saved="hidden rows take no part", kind="hidden")
+        saved = "hidden rows take no part"  # if the filter is on the label, their number is the size of a class
+        note = Finding(text=f"{hides}; they take no part", saved=saved, logged=saved, kind="hidden")
         return rows.visible(), [note]
     python = f"name {HIDDEN_ROWS!r} in data.leave_out or data.keep"
     ask = "; say whether they take part: " + Wording(f"{quoted(leave_out)} or {quoted(keep)}", python=python)
-    question = Finding(
-        text=hides + ask, saved="the workbook has hidden rows" + ask, answer=leave_out, open=True, kind="hidden"
-    )
+    saved = "the workbook has hidden rows" + ask
+    question = Finding(text=hides + ask, saved=saved, logged=saved, answer=leave_out, open=True, kind="hidden")
     return rows.visible(), [question]
 
 

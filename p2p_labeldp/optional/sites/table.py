@@ -186,7 +186,6 @@ def _for_site(finding: Finding) -> Finding:
     """Replaces the advice to leave a column out, which a site cannot follow."""
     if finding.answer:
         keep = quoted(word for name in finding.answer[1::2] for word in ("--keep", name))
-        advice = f"; {_REMEDY}, or add {keep} if the learner may see it"
-        logged = f"{finding.column!r} may reveal labels{advice}" if finding.reads_labels else ""
-        return replace(finding, text=finding.saved + advice, logged=logged, answer=())
+        text = f"{finding.saved}; {_REMEDY}, or add {keep} if the learner may see it"
+        return replace(finding, text=text, logged=text, answer=())
     return finding

@@ -32,7 +32,7 @@ def told(found, kind, column=None):
 def revealed(features, names, labels):
     """Returns a sentence for each column that gives labels away."""
     dangers = gate.examine(gate.Publication(columns=public_column.of_array(features, names), labels=labels))
-    return [danger.text for danger in dangers if danger.kind is gate.DangerKind.REVEALS_LABELS]
+    return [danger.text for danger in dangers if danger.kind in gate.ABOUT_LABELS]
 
 
 def warnings(found):

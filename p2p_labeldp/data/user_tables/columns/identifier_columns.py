@@ -26,7 +26,11 @@ SMALLEST_ID = 10_000
 """Smaller numbers are usually counts or years."""
 _OWN_VALUE = 0.95  # different values for each row, if people are singled out; a few have been entered twice
 _NEIGHBOURS = 14  # random numbers with so many neighbours have 7 repeats on average, and none once in 1,000 times
-_THIN_TAIL = 1.0  # the 80th to 98th percentile over the 50th to 80th: 0.6 for an even spread, and 1.4 for a normal one
+_THIN_TAIL = 1.000001
+"""The 80th to 98th percentile over the 50th to 80th: 0.6 for an even spread, and 1.4 for a normal one.
+
+Whole numbers can give exactly 1, and the rounding of a scaler must not decide then.
+"""
 _LONG = 9  # digits; an amount is seldom so exact
 _SHORT = 4  # digits of the shortest codes that are drawn at random
 _LARGE = 30_000

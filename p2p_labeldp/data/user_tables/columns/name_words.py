@@ -2,8 +2,8 @@
 
 Values decide what a column reveals. A name settles what they leave open: fifteen family names look like fifteen towns,
 and a postcode like a price. It then adds a question or leaves a column out, except that the name of a place spares a
-column the search for people who repeat. Mend a fault in a rule about values, and not in this list. Only whole words
-count, so that "tournament" is not taken for a name.
+column the search for people who repeat, and that rows of different sex are different people. Mend a fault in a rule
+about values, and not in this list. Only whole words count, so that "tournament" is not taken for a name.
 """
 
 import re
@@ -25,6 +25,8 @@ class Meaning(Enum):
     """They can locate a home."""
     TRAIT = auto()
     """They describe a person."""
+    SEX = auto()
+    """They describe a person, and do not change with time."""
     TIME = auto()
     """They can be a time that ended at the outcome."""
     LABEL = auto()
@@ -40,7 +42,8 @@ _WORDS = {
     " telephone vorname",
     Meaning.PLACE: "coord coordinates easting geohash gps lat latitude lng lon longitude northing plz post_code"
     " postal_code postleitzahl zip zip_code",
-    Meaning.TRAIT: "age alter gender geschlecht height sex",
+    Meaning.TRAIT: "age alter height",
+    Meaning.SEX: "gender geschlecht sex",
     Meaning.TIME: "days dtime duration follow followup futime months rtime survival time weeks",
     Meaning.LABEL: "answer class label outcome target y",
 }

@@ -47,10 +47,14 @@ def are_copies(columns: Callable[[], Iterable[Floats]], hashes: npt.NDArray[np.u
     return False
 
 
+def count(hashes: npt.NDArray[np.uint64]) -> int:
+    """Returns the number of rows that repeat an earlier one. Each row has a hash."""
+    return int(np.count_nonzero(np.diff(np.sort(hashes)) == 0))  # ``np.unique`` is 20 times as slow here
+
+
 def count_unexplained(columns: Iterable[Floats], hashes: npt.NDArray[np.uint64]) -> int:
-    """Returns the number of rows that repeat an earlier one, or 0 if chance explains it. Each row has a hash."""
-    repeats = int(np.count_nonzero(np.diff(np.sort(hashes)) == 0))  # ``np.unique`` is 20 times as slow here
-    if not repeats:
+    """Returns the ``count`` of repeated rows, or 0 if chance explains it."""
+    if not (repeats := count(hashes)):
         return 0
     _, first_rows, copies = np.unique(hashes, return_index=True, return_counts=True)
     matches = np.full(len(copies), len(hashes) - 1.0)  # the other rows that are expected to equal each distinct one
@@ -65,11 +69,12 @@ def count_unexplained(columns: Iterable[Floats], hashes: npt.NDArray[np.uint64])
 
 
 def _questions(columns: Iterable[Floats]) -> Iterator[Floats]:
-    """Yields the columns, but joins 0/1 columns that follow and exclude each other, as categories do."""
+    """Yields the columns, but joins check boxes that follow and exclude each other, as categories do."""
     codes: Floats | None = None
-    for values in columns:
-        if not ((values == 0) | (values == 1)).all():
-            yield values
+    for column in columns:
+        values = (column > column.min()) * 1.0
+        if not ((column == column.min()) | (column == column.max())).all():
+            yield column
         elif codes is None:
             codes = values
         elif (codes * values).any():

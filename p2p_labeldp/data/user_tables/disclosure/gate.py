@@ -1,16 +1,18 @@
 """The one function that examines what a release would publish, whichever route has led there.
 
-It goes by values, in four questions:
+It goes by values, whatever their unit or origin, in five questions:
 
 1. Does a column single people out?
 2. Does it give the label away?
 3. Do people repeat, as copied rows or by a code?
-4. Is a code such as 999 far outside the other values?
+4. Were rows invented between others?
+5. Is a code such as 999 far outside the other values?
 
-The result is a list of dangers, which does not depend on the user's answers. ``danger_wording`` asks about them.
+Leaving a column out can uncover the next danger, so the search is repeated on what would remain. The result is a list
+of all dangers, which does not depend on the user's answers. ``danger_wording`` asks about them.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from itertools import chain
@@ -18,16 +20,24 @@ from itertools import chain
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.columns import identifier_columns, missing_codes
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.data.user_tables.columns.missing_codes import FarCode
-from p2p_labeldp.data.user_tables.disclosure import copied_rows, person_codes, revealing_columns, singling_out
+from p2p_labeldp.data.user_tables.disclosure import (
+    copied_rows,
+    invented_rows,
+    person_codes,
+    revealing_columns,
+    singling_out,
+)
 from p2p_labeldp.data.user_tables.disclosure.public_column import Indices, PublicColumn, row_hashes
 from p2p_labeldp.data.user_tables.disclosure.revealing_columns import People
 from p2p_labeldp.user_io.added_fields import fills_added_fields
 from p2p_labeldp.user_io.wording import counted
 
 _INDEX = "is the index of a data frame, which can show an earlier order of the rows and so their labels"
+_INVENTED = "many rows lie between two other rows of their class, as after oversampling with SMOTE"
 
 
 class DangerKind(Enum):
@@ -42,6 +52,17 @@ class DangerKind(Enum):
     FAR_CODE = auto()
     HOLDS_CLASSES = auto()
     """A column of a learner's table may be the label."""
+    STANDS_OUT = auto()
+    """A column predicts the label far better than the others, as an honest test can."""
+    HOUSEHOLDS = auto()
+    """Rows share a code, but differ so much that they are different people."""
+    INVENTED_ROWS = auto()
+
+
+ABOUT_LABELS = (DangerKind.REVEALS_LABELS, DangerKind.STANDS_OUT)
+"""The kinds of columns that give labels away."""
+ABOUT_MADE_ROWS = (DangerKind.COPIES, DangerKind.INVENTED_ROWS)
+"""The kinds of rows that were made of other rows, and so repeat their labels."""
 
 
 @fills_added_fields
@@ -56,14 +77,22 @@ class Danger:
     is_public: bool = True
     """Whether the columns would be published now, and not only if the user kept them."""
     is_feature: bool = False
-    """Whether the code by which people repeat is itself published."""
+    """Whether the code that rows share is itself published, and is no amount."""
     uncounted: str = ""
     """The sentence without the number of one person's rows, if it has that."""
+    without: tuple[str, ...] = ()
+    """The columns that give labels away, if it shows only once they are left out."""
 
     @property
     def reads_labels(self) -> bool:
         """Whether it depends on the labels, and so must not be saved."""
-        return self.kind in (DangerKind.REVEALS_LABELS, DangerKind.COPIES)
+        return self.kind in (*ABOUT_LABELS, *ABOUT_MADE_ROWS) or bool(self.without)
+
+    @property
+    def unfit_columns(self) -> tuple[str, ...]:
+        """The public columns that the suggested answer leaves out."""
+        is_unfit = self.kind in (*ABOUT_LABELS, DangerKind.SINGLES_OUT) or self.is_feature
+        return self.columns if is_unfit and self.is_public else ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -78,6 +107,7 @@ class Publication:
         index: The index of a data frame as numbers, if it has a value twice.
         are_different_people: Whether the caller has shown that by their ids.
         hashes: A number for each row that only equal rows share, if the ``columns`` are only some of a sparse matrix.
+        keeps_left_out: Whether a column that the user leaves out is still searched for codes, as that of a file is.
     """
 
     columns: Sequence[PublicColumn]
@@ -87,10 +117,38 @@ class Publication:
     index: Floats | None = None
     are_different_people: bool = False
     hashes: npt.NDArray[np.uint64] | None = None
+    keeps_left_out: bool = False
+
+    def without(self, names: Collection[str]) -> Publication:
+        """Returns what would be published without these columns."""
+        removed = [column for column in self.columns if column.name in names and self.keeps_left_out]
+        remaining = [column for column in self.columns if column.name not in names]
+        return replace(self, columns=remaining, left_out=[*self.left_out, *removed])
 
 
 def examine(publication: Publication) -> tuple[Danger, ...]:
-    """Returns all dangers of a publication, and those that each offered column would add."""
+    """Returns all dangers of a publication, those of what would remain, and those that an offered column would add."""
+    latest = _of_all_columns(publication)
+    dangers = [*latest, *_far_codes(publication.columns)]
+    removed: list[str] = []
+    for_labels: tuple[str, ...] = ()
+    while unfit := [danger for danger in latest if danger.unfit_columns]:
+        # Identifiers go first. What they hide, such as copies, does not depend on labels, and stays if they are kept.
+        unfit = [danger for danger in unfit if not danger.reads_labels] or unfit
+        removed += [name for danger in unfit for name in danger.unfit_columns]
+        for_labels += tuple(name for danger in unfit if danger.reads_labels for name in danger.columns)
+        latest = _of_all_columns(publication.without(set(removed)))
+        known = {(danger.kind, danger.columns) for danger in dangers}
+        for danger in (one for one in latest if (one.kind, one.columns) not in known):
+            is_note = danger.kind in (DangerKind.EQUAL_ROWS, DangerKind.HOUSEHOLDS) and not danger.unfit_columns
+            text = danger.text if danger.columns else f"without {quote_list(removed)}, {danger.text}"
+            if not (is_note and for_labels):
+                dangers.append(replace(danger, text=text, without=for_labels))
+    return tuple(dangers)
+
+
+def _of_all_columns(publication: Publication) -> list[Danger]:
+    """Returns the dangers that depend on which other columns there are."""
     columns, labels = publication.columns, publication.labels
     dangers = of_index([column.name for column in columns])
     asked = {danger.columns for danger in dangers}
@@ -102,20 +160,22 @@ def examine(publication: Publication) -> tuple[Danger, ...]:
             Danger(DangerKind.SINGLES_OUT, (column.name,), f"{column.name!r} {singling_out.PERSONAL}", is_public=False)
         )
     if labels is not None:
-        repeats, people = (
-            _repeats(publication, labels) if columns and not publication.are_different_people else ([], None)
-        )
-        dangers += repeats
+        repeats, people = _repeats(publication, labels) if columns else ([], None)
+        dangers += [] if publication.are_different_people else repeats
         offered = {column.name for column in publication.offered}
-        for names, text in revealing_columns.find(
-            columns, publication.offered, labels.astype(np.int64), people
-        ).items():
-            dangers.append(Danger(DangerKind.REVEALS_LABELS, names, text, is_public=names[0] not in offered))
+        for leak in revealing_columns.find(columns, publication.offered, labels.astype(np.int64), people):
+            kind = DangerKind.STANDS_OUT if leak.stand_out else DangerKind.REVEALS_LABELS
+            dangers.append(Danger(kind, leak.columns, leak.text, is_public=leak.columns[0] not in offered))
+        if invented_rows.are_among(columns, labels):
+            dangers.append(Danger(DangerKind.INVENTED_ROWS, (), _INVENTED))
+    return dangers
+
+
+def _far_codes(columns: Sequence[PublicColumn]) -> Iterator[Danger]:
     is_narrow = len(columns) <= missing_codes.MOST_COLUMNS
     for column in (one for one in columns if is_narrow or one.cells is not None):  # a wide table can be a survey
-        far = () if column.texts else missing_codes.far_codes(column.values, column.cells, column.explained)
-        dangers += [Danger(DangerKind.FAR_CODE, (column.name,), code.evidence(column.name), code) for code in far]
-    return tuple(dangers)
+        for code in () if column.texts else missing_codes.far_codes(column.values, column.cells, column.explained):
+            yield Danger(DangerKind.FAR_CODE, (column.name,), code.evidence(column.name), code)
 
 
 def of_index(names: Sequence[str]) -> list[Danger]:
@@ -135,11 +195,16 @@ def _repeats(publication: Publication, labels: Indices) -> tuple[list[Danger], P
     hashes = row_hashes(values()) if publication.hashes is None else publication.hashes
     dangers = []
     people: People | None = None
-    for column, most_rows, traits in person_codes.find(publication.columns, publication.left_out, hashes):
-        listed = " and ".join(map(repr, traits))
-        evidence = f", with about the same {listed}, as for a person" if listed else ""
-        text = f"{column.name!r} repeats, up to {most_rows} rows for one value{evidence}"
-        danger = Danger(DangerKind.PEOPLE_REPEAT, (column.name,), text, is_feature=column in publication.columns)
+    for codes in person_codes.find(publication.columns, publication.left_out, copied_rows.count(hashes)):
+        column = codes.column
+        listed = " and ".join(map(repr, codes.traits))
+        if codes.are_households:
+            kind, evidence = DangerKind.HOUSEHOLDS, f", which share {listed} but differ otherwise, as in a household"
+        else:
+            kind, evidence = DangerKind.PEOPLE_REPEAT, f", with about the same {listed}, as for a person"
+        evidence = evidence if listed else ""
+        text = f"{column.name!r} repeats, up to {codes.most_rows} rows for one value{evidence}"
+        danger = Danger(kind, (column.name,), text, is_feature=column in publication.columns and codes.is_identifier)
         dangers.append(replace(danger, uncounted=f"{column.name!r} repeats{evidence}"))
         people = people or People(np.unique(column.values, return_inverse=True, equal_nan=False)[1], column.name)
 

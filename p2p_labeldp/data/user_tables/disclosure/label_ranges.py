@@ -4,18 +4,25 @@ Fixed bins miss this, because each limit falls inside a bin. So the sorted colum
 labels right. A class can lie on both sides of another one, as "abnormal" does, so with K classes there are up to 2K - 1
 ranges. Limits that are chosen with the labels fit a few random rows too, so a result counts only if random labels would
 rarely be fitted as well. The time is that of sorting the column, and then one pass over its values for each range.
+
+A good measurement also gets nearly all labels right, and in a small table it can get all of them by luck. But a limit
+that defines the label cuts through the values, whereas two classes that happen not to overlap are two humps.
 """
 
 import math
 from collections.abc import Iterator
+from itertools import pairwise
 
 import numpy as np
 
+from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.data.user_tables.disclosure.public_column import Indices, PublicColumn
 
 _MOST_WRONG = 0.02  # share of the rows
 _MOST_WRONG_OF_GUESSING = 0.2  # share of the errors of guessing, which a good test of a rare class cannot reach
-_ROWS_FOR_AN_ERROR = 100  # with fewer rows, a good measurement often has only one error too
+_GOOD_MEASUREMENT = 0.05  # share of the rows that it gets wrong with two or three classes, and more with more
+_BESIDE = 3  # values on each side of a limit
+_SPARSE = 3.0  # their distances over the usual ones of both classes, if the limit lies between two humps
 _ROWS_OF_A_FURTHER_RANGE = 1.5  # errors for which a range counts, if there are more ranges than classes
 
 
@@ -28,12 +35,17 @@ def define_the_label(column: PublicColumn, labels: Indices, *, chance: float) ->
     if column.texts or len(totals) < 2 or len(column.distinct) <= 2:
         return False
     rows = len(labels)
-    allowed = min(_MOST_WRONG * rows, _MOST_WRONG_OF_GUESSING * (rows - totals.max())) * (rows >= _ROWS_FOR_AN_ERROR)
+    expected = _GOOD_MEASUREMENT * rows * max(1, len(totals) - 2)
+    by_luck = expected - 3 * math.sqrt(expected)
+    allowed = min(_MOST_WRONG * rows, _MOST_WRONG_OF_GUESSING * (rows - totals.max()), max(by_luck, 0))
     most_ranges = 2 * len(totals) - 1
     # The label changes once at each limit, and at most twice at each error. This rules out most columns at once.
     of_values = np.zeros(len(column.distinct), dtype=labels.dtype)
     of_values[ranks] = labels
-    if np.count_nonzero(np.diff(of_values)) >= most_ranges + 2 * allowed:
+    changes = np.flatnonzero(np.diff(of_values)) + 1
+    if len(changes) >= most_ranges + 2 * allowed:
+        return False
+    if by_luck < 0 and any(map(_are_two_humps, pairwise(np.split(column.distinct, changes)))):
         return False
     best = math.inf, 0, 0
     for count, right in enumerate(most_right(ranks, labels, most_ranges), start=1):
@@ -41,6 +53,17 @@ def define_the_label(column: PublicColumn, labels: Indices, *, chance: float) ->
         best = min(best, (rows - right + _ROWS_OF_A_FURTHER_RANGE * max(0, count - len(totals)), count, rows - right))
     _, count, errors = best
     return errors <= allowed and _log_chance(totals, len(column.distinct), count, errors) < math.log(chance)
+
+
+def _are_two_humps(ranges: tuple[Floats, Floats]) -> bool:
+    """Returns whether the values of two ranges thin out towards their limit, and yet come close to each other."""
+    low, high = ranges
+    if min(len(low), len(high)) < 4 * _BESIDE:
+        return False
+    middles = [one[len(one) // 4 : -(len(one) // 4)] for one in ranges]
+    usual = max(np.ptp(middle) / (len(middle) - 1) for middle in middles)
+    are_sparse = high[_BESIDE - 1] - low[-_BESIDE] > _SPARSE * (2 * _BESIDE - 1) * usual
+    return bool(are_sparse and high[0] - low[-1] < np.ptp(low) / 2 + np.ptp(high) / 2)
 
 
 def most_right(ranks: Indices, labels: Indices, most_ranges: int) -> Iterator[int]:

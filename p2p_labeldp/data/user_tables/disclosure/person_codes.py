@@ -1,6 +1,6 @@
 """Finds a column of people's codes in a table that has several rows of one person, by its values.
 
-Such a column has many texts or whole numbers, each in a few rows. So has a rounded measurement or a large set of
+Such a column has many texts or numbers, each in a few rows. So has a rounded measurement or a large set of
 categories. What sets it apart is that other columns, such as age and height, hardly vary among the rows of one code. We
 call such a column a *trait*. To find traits, three kinds of pairs of rows are compared: those with the same code, those
 with codes that are next to each other when sorted, and random ones.
@@ -9,13 +9,14 @@ The pairs with the next code are the control. Rows with the same weight also hav
 of weight. But so do rows with the next weight, whereas the next patient is somebody else. The same control rules out a
 region that follows from the first digits of a postcode. A trait that merely renames the codes does not count either.
 
-The values cannot tell a person from a place that has several facts of its own, so the user is asked. Dates, postcodes
-and coordinates are passed over. Where each code has dozens of rows, as the sites of a study have too, a trait must be
+The members of a household or a class share traits too, but they differ in their sex, or in most other columns. Where
+they do not, the values cannot tell them from one person, so the user is asked. Dates, postcodes and coordinates are
+passed over. Where each code has dozens of rows, as the sites of a study have too, a trait must be
 named like a fact about a person, as age is.
 
 The result can be saved. It depends only on the codes and the public features: not on labels, not on the other columns
 that are left out, and not on the order of the rows, which can follow the labels. Pairs are therefore drawn with a fixed
-seed, from rows in the order of a hash of their features.
+seed, from rows in the order of a hash of their features, which a scaler does not change.
 """
 
 import math
@@ -30,9 +31,9 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.columns import name_words
 from p2p_labeldp.data.user_tables.columns.category_columns import is_date
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
-from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, is_contact, look_like_amounts
+from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW, is_contact
 from p2p_labeldp.data.user_tables.columns.name_words import Meaning
-from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn
+from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn, row_hashes
 
 type _Indices = npt.NDArray[np.int64]
 type _Mask = npt.NDArray[np.bool_]
@@ -43,14 +44,17 @@ _ROWS_OF_A_PERSON = 5  # on average; with more, a counter or half of the columns
 _PAIRS = 256  # of each of the first two kinds
 _RANDOM_PAIRS = 2048
 _END_COLUMNS = 32  # of a wide table, so many features at each end are examined; facts about people stand there
-_NEAR = 0.25  # two numbers are alike if they differ by at most this share of the median difference
+_NEAR = 0.250001
+"""Two numbers are alike within this share of the median difference. Whole numbers can differ by exactly a quarter."""
 _STEADY = 0.7
 """A trait is alike in at least this share of the pairs of one code that would otherwise differ (Cohen's kappa)."""
+_VARYING = 0.4  # a column with a smaller kappa differs about as it does among strangers
 _RENAMING = 0.9  # a trait with this many values for each code may only rename the codes
 _MEASUREMENT = 1 / 15  # two rows have the same value of a measurement at most so often
 _TELLS_APART = 0.4  # the traits together must be alike in at most this share of other pairs
 _INDEPENDENT = 0.85  # a second trait must reduce the share of the first by this factor
 _MOST_TRAITS = 6  # that are tried in pairs
+_ORDER_STEPS = 1000 * math.pi  # irrational, so that no value of a grid lies at the border between two steps
 _CHANCE = 1e-4  # about how often a table gets a warning by chance
 
 
@@ -60,45 +64,75 @@ class PersonCodes(NamedTuple):
     column: PublicColumn
     most_rows: int
     traits: tuple[str, ...] = ()
+    are_households: bool = False
+    """Whether the rows of a code differ so much that they are different people."""
+
+    @property
+    def is_identifier(self) -> bool:
+        """Whether the column has codes, and no amounts that people merely repeat."""
+        return name_words.names_codes(self.column.name) or not self.column.has_amounts
 
 
 @np.errstate(invalid="ignore", over="ignore")  # the differences of huge numbers can overflow
-def find(
-    public: Sequence[PublicColumn], left_out: Sequence[PublicColumn], row_hashes: npt.NDArray[np.uint64]
-) -> list[PersonCodes]:
-    """Returns the columns whose values seem to be people with several rows, the likeliest first.
+def find(public: Sequence[PublicColumn], left_out: Sequence[PublicColumn], equal_rows: int) -> list[PersonCodes]:
+    """Returns the columns whose values seem to be people with several rows, or households, the likeliest first.
 
-    ``left_out`` has the columns that are not ``public``, and ``row_hashes`` a hash of each row's public values.
+    ``left_out`` has the columns that are not ``public``. So many ``equal_rows`` repeat an earlier one.
     """
     named = [column for column in (*left_out, *public) if _stands_for_people(column) and _has_codes(column)]
-    repeating = [one for one in named if min(FEW, len(row_hashes) / 4) <= len(one.distinct) < one.filled_rows]
-    found = [PersonCodes(one, int(np.bincount(one.places)[: len(one.distinct)].max())) for one in repeating]
+    repeating = [one for one in named if min(FEW, len(one.values) / 4) <= len(one.distinct) < one.filled_rows]
+    found = [PersonCodes(one, int(one.sizes.max())) for one in repeating]
 
     examined = list(dict.fromkeys([*public[:_END_COLUMNS], *public[-_END_COLUMNS:]]))
     others = [one for one in examined if not name_words.has(one.name, Meaning.PLACE)]
-    facts = {one.name for one in others if name_words.has(one.name, Meaning.TRAIT)}
+    sexes = {one.name for one in others if name_words.has(one.name, Meaning.SEX)}
+    facts = sexes | {one.name for one in others if name_words.has(one.name, Meaning.TRAIT)}
     comparison = None
     by_traits = []
     for column in filter(_has_codes, (*left_out, *others) if others else ()):
         groups = None if column in repeating else _Groups.of(column, _MOST_ROWS_OF_SERIES if facts else _MOST_ROWS)
         if groups is None:
             continue
-        comparison = comparison or _Comparison(others, row_hashes, (len(examined) + len(left_out)) * len(others))
-        is_code = column in left_out and (bool(column.texts) or name_words.names_codes(column.name))
+        comparison = comparison or _Comparison(
+            others, _order_of_rows(examined), (len(examined) + len(left_out)) * len(others)
+        )
+        # The reader leaves such a column out, and the result must be the same if the user keeps it.
+        is_code = (column in left_out and bool(column.texts)) or name_words.names_codes(column.name)
+        # Every measurement repeats in equal rows, about which ``copied_rows`` asks.
+        is_measurement = not (is_code or column.texts or column.is_even)
+        if is_measurement and 2 * equal_rows > column.filled_rows - len(column.distinct):
+            continue
         if (traits := comparison.traits(column, groups, is_code=is_code)) is None:
             continue
         # People who live in one place share its facts too, and so do the rows with one amount, such as a local tax.
-        is_amount = not column.texts and column not in left_out and look_like_amounts(column.distinct)
-        is_alike = traits.have_counter or 2 * len(traits.all) >= len(others) - (column in others)
+        is_amount = not (is_code or column in left_out) and column.has_amounts
+        compared = len(others) - (column in others)
+        is_alike = traits.have_counter or 2 * len(traits.all) >= compared
         is_clear = groups.are_small and not is_amount and (is_alike or groups.sizes.mean() <= _ROWS_OF_A_PERSON)
         if is_clear or facts.intersection(traits.all if groups.are_small else traits.clearest):
-            by_traits.append(PersonCodes(column, int(groups.sizes.max()), traits.clearest))
+            shows_a_person = traits.have_counter or bool(facts.intersection(traits.all))
+            mostly_differ = len(traits.all) > 1 and 2 * len(traits.varying) > compared and not shows_a_person
+            are_households = mostly_differ or bool(sexes and sexes <= traits.varying)
+            if not (are_households and is_amount):
+                by_traits.append(PersonCodes(column, int(groups.sizes.max()), traits.clearest, are_households))
     # A person's income repeats too, so the column that is no feature, or has the most values, comes first.
     by_traits.sort(key=lambda one: (one.column in left_out, len(one.column.distinct)), reverse=True)
     for one in by_traits:
-        if not any(_follows_from(one.column, earlier.column) for earlier in found):
+        # A household's code does not excuse a person's, although the person's rows can be most of the household.
+        earlier = (other.column for other in found if one.are_households or not other.are_households)
+        if not any(_follows_from(one.column, codes) for codes in earlier):
             found.append(one)
     return found
+
+
+def _order_of_rows(columns: Sequence[PublicColumn]) -> npt.NDArray[np.uint64]:
+    """Returns a hash of each row that does not depend on the units and origins of the columns."""
+
+    def rounded(column: PublicColumn) -> Floats:
+        low, high = column.distinct[[0, len(column.distinct) // 2]] if len(column.distinct) > 1 else (0, 1)
+        return np.rint((column.values - low) * (_ORDER_STEPS / (high - low)))
+
+    return row_hashes(map(rounded, columns))
 
 
 def _stands_for_people(column: PublicColumn) -> bool:
@@ -107,7 +141,7 @@ def _stands_for_people(column: PublicColumn) -> bool:
 
 
 def _has_codes(column: PublicColumn) -> bool:
-    if column.choices or not column.is_whole or name_words.has(column.name, Meaning.PLACE):
+    if column.choices or name_words.has(column.name, Meaning.PLACE):
         return False
     return not (column.texts and is_date(column.texts[len(column.texts) // 2]))
 
@@ -137,7 +171,7 @@ class _Groups:
         codes, rows = column.distinct, column.filled_rows
         if not max(FEW, rows / 2 / most_rows) <= len(codes) < rows:
             return None
-        sizes = np.unique(column.values, return_counts=True)[1][: len(codes)]
+        sizes = column.sizes.astype(np.int64)
 
         def are_usual(chosen: _Indices) -> bool:
             return bool(len(chosen) >= FEW and chosen.max() >= 2 and 2 * chosen.sum() >= rows)
@@ -149,7 +183,7 @@ class _Groups:
             return cls(column.values, codes, sizes, most_rows, are_small=False)
         return None
 
-    def pairs(self, row_hashes: npt.NDArray[np.uint64]) -> tuple[_Indices, _Indices, _Indices]:
+    def pairs(self, order: npt.NDArray[np.uint64]) -> tuple[_Indices, _Indices, _Indices]:
         """Draws rows whose code repeats. Returns them, another row of each code, and a row of a neighbouring code."""
         draws = np.random.default_rng(0)
         small = np.flatnonzero(self.sizes <= self.most_rows)
@@ -161,7 +195,7 @@ class _Groups:
         neighbour = small[np.where(is_outside, places - steps, places + steps)]
 
         rows = self._rows_with(self.codes[np.append(own, neighbour)])
-        rows = rows[np.lexsort((row_hashes[rows], self.of_rows[rows]))]
+        rows = rows[np.lexsort((order[rows], self.of_rows[rows]))]
 
         def row_at(group: _Indices, position: _Indices) -> _Indices:
             start = np.searchsorted(self.of_rows[rows], self.codes[group])
@@ -230,27 +264,31 @@ def _evidence(same: Floats | float, otherwise: Floats | float, codes: Floats | f
 
 
 class _Traits(NamedTuple):
-    """The names of ``all`` traits of a code, the one or two ``clearest``, and whether a column counts its rows."""
+    """The names of ``all`` traits of a code, the one or two ``clearest``, and whether a column counts its rows.
+
+    The ``varying`` columns differ among its rows about as they do among strangers.
+    """
 
     all: tuple[str, ...]
     clearest: tuple[str, ...]
+    varying: set[str]
     have_counter: bool
 
 
 class _Comparison:
     """Compares pairs of rows in the ``columns`` that can be traits. ``tests`` counts the pairs of columns."""
 
-    def __init__(self, columns: Sequence[PublicColumn], row_hashes: npt.NDArray[np.uint64], tests: int) -> None:
+    def __init__(self, columns: Sequence[PublicColumn], order: npt.NDArray[np.uint64], tests: int) -> None:
         self._names = [column.name for column in columns]
         self._columns = columns
-        self._row_hashes = row_hashes
+        self._order = order
         self._needed_evidence = math.log(tests / _CHANCE)
 
         draws = np.random.default_rng(0)
-        first = draws.integers(len(row_hashes), size=_RANDOM_PAIRS)
-        second = (first + draws.integers(1, len(row_hashes), size=_RANDOM_PAIRS)) % len(row_hashes)
-        order = np.argsort(row_hashes)
-        self._random = np.abs(self._values(order[first]) - self._values(order[second]))
+        first = draws.integers(len(order), size=_RANDOM_PAIRS)
+        second = (first + draws.integers(1, len(order), size=_RANDOM_PAIRS)) % len(order)
+        rows = np.argsort(order)
+        self._random = np.abs(self._values(rows[first]) - self._values(rows[second]))
         self._tolerances = np.array(
             [_tolerance(one, row) for one, row in zip(self._columns, self._random, strict=True)]
         )
@@ -263,19 +301,26 @@ class _Comparison:
 
         If it clearly ``is_code`` and no measurement, a counter is enough.
         """
-        rows, same, neighbouring = np.split(self._values(np.concatenate(groups.pairs(self._row_hashes))), 3, axis=1)
+        rows, same, neighbouring = np.split(self._values(np.concatenate(groups.pairs(self._order))), 3, axis=1)
         differences = _Differences(np.abs(rows - same), np.abs(rows - neighbouring), self._random)
+        alike = _share(differences.same <= self._tolerances[:, None], differences.same >= 0)
+        if not is_code and np.count_nonzero(alike >= _STEADY) <= (column.name in self._names):  # as for most columns
+            return None
         traits = [index for index in self._steady_columns(differences, groups) if self._names[index] != column.name]
         traits = [index for index in traits if not self._renames(index, differences, groups)]
         names = tuple(self._names[index] for index in traits)
+        _, otherwise = differences.shares(self._tolerances)
+        varies = (alike - otherwise < _VARYING * (1 - otherwise)) & (otherwise < _INDEPENDENT)
+        varying = {self._names[index] for index in np.flatnonzero(varies & (differences.known_shares() > 0))}
         if (traits or is_code) and self._has_counter(differences, groups):
-            return _Traits(names, names[:2], have_counter=True)
+            return _Traits(names, names[:2], varying, have_counter=True)
 
         # One category is not enough, because a postcode has a region too.
         single = [[index] for index in traits if self._is_measurement(index, groups)]
         for chosen in (*map(list, combinations(traits[:_MOST_TRAITS], 2)), *single):
             if self._show_people(differences.of_columns(chosen), self._tolerances[chosen], groups):
-                return _Traits(names, tuple(self._names[index] for index in sorted(chosen)), have_counter=False)
+                clearest = tuple(self._names[index] for index in sorted(chosen))
+                return _Traits(names, clearest, varying, have_counter=False)
         return None
 
     def _steady_columns(self, differences: _Differences, groups: _Groups) -> list[int]:
@@ -309,13 +354,14 @@ class _Comparison:
 
     def _renames(self, index: int, differences: _Differences, groups: _Groups) -> bool:
         """Returns whether a column has a code of its own for each of the codes, as the number of a category has."""
-        is_code = not (differences.same[index] > 0).any() and self._columns[index].is_whole
-        return is_code and self._values_per_code(index, groups) >= _RENAMING
+        is_own = self._values_per_code(index, groups) >= _RENAMING and not (differences.same[index] > 0).any()
+        return is_own and not self._columns[index].has_amounts
 
     def _is_measurement(self, index: int, groups: _Groups) -> bool:
         """Returns whether a column has numbers that are seldom equal, and yet clearly fewer than the codes."""
-        random = self._random[index]
-        if self._columns[index].texts or np.sum(random == 0) > _MEASUREMENT * np.sum(random >= 0):
+        column = self._columns[index]
+        rows = column.sizes.sum()
+        if column.texts or column.sizes @ (column.sizes - 1) > _MEASUREMENT * rows * (rows - 1):
             return False
         return self._values_per_code(index, groups) < _RENAMING
 

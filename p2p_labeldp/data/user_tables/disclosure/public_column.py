@@ -15,11 +15,13 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
     NumberColumn,
     missing_texts,
 )
-from p2p_labeldp.data.user_tables.columns.identifier_columns import are_whole
+from p2p_labeldp.data.user_tables.columns.identifier_columns import are_whole, look_like_amounts
+from p2p_labeldp.data.user_tables.disclosure import grid
 from p2p_labeldp.data.user_tables.rows import Rows
 
 type Indices = npt.NDArray[np.integer]
-_TRIED_ROWS = 256  # a column with fractions nearly always shows one among so many
+_TRIED_ROWS = 256  # texts that decide whether a column has numbers
+_UNEVEN = 1.63  # Kolmogorov's distance times the root of the values, which random codes exceed once in 100 times
 
 
 @dataclass(frozen=True, eq=False)
@@ -59,11 +61,21 @@ class PublicColumn:
         return cls(name, ranks[cells.codes], texts=[cells.texts[code] for code in known])
 
     @cached_property
-    def distinct(self) -> Floats:
-        """The different values in rising order, without the gap."""
+    def _counted(self) -> tuple[Floats, Indices]:
         ordered = np.sort(self.values)
         ordered = ordered[: np.searchsorted(ordered, np.nan)]
-        return ordered[np.append(True, ordered[1:] != ordered[:-1])[: len(ordered)]]
+        starts = np.flatnonzero(np.append(True, ordered[1:] != ordered[:-1])[: len(ordered)])
+        return ordered[starts], np.diff(starts, append=len(ordered))
+
+    @property
+    def distinct(self) -> Floats:
+        """The different values in rising order, without the gap."""
+        return self._counted[0]
+
+    @property
+    def sizes(self) -> Indices:
+        """The number of rows with each of the ``distinct`` values."""
+        return self._counted[1]
 
     @cached_property
     def places(self) -> Indices:
@@ -71,9 +83,22 @@ class PublicColumn:
         return np.searchsorted(self.distinct, self.values)
 
     @cached_property
-    def is_whole(self) -> bool:
-        """Whether it has texts or whole numbers, which can be codes."""
-        return are_whole(self.values[:_TRIED_ROWS]) and are_whole(self.values)
+    def steps(self) -> Floats | None:
+        """The ``distinct`` values as whole numbers without a unit or an origin; None if they lie on no grid."""
+        return grid.steps(self.distinct)
+
+    @property
+    def is_even(self) -> bool:
+        """Whether the ``distinct`` values are spread evenly, as codes are that were counted or drawn at random."""
+        positions = (self.distinct - self.distinct[0]) / np.ptp(self.distinct)
+        return bool(np.abs(positions - np.linspace(0, 1, len(positions))).max() < _UNEVEN / np.sqrt(len(positions)))
+
+    @cached_property
+    def has_amounts(self) -> bool:
+        """Whether it has numbers that are no codes, because they thin out towards the largest, or lie on no grid."""
+        if self.texts or not len(self.distinct):
+            return False
+        return look_like_amounts(self.distinct) or (self.steps is None and not are_whole(self.distinct))
 
     @property
     def filled_rows(self) -> int:

@@ -16,7 +16,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from p2p_labeldp.data.user_tables.choices import GROUPS, REPEATED_PEOPLE
+from p2p_labeldp.data.user_tables.choices import ABOUT_PEOPLE, GROUPS
 from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.disclosure import gate, label_like_columns, public_column, revealing_groups
 from p2p_labeldp.data.user_tables.disclosure.danger_wording import about
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 BEFORE_RELEASE = "question before a release"
 """Code of the errors of ``refuse``. A round that has begun goes on despite them."""
-_LEAKS = (DISCLOSURE, "rare class")  # the other kinds of findings only spoil a result
+_LEAKS = (DISCLOSURE, "rare class", "class names")  # the other kinds of findings only spoil a result
 
 
 class RevealingTable(UnsettledTable, PrivacyError):
@@ -111,7 +111,7 @@ def of_sample(dangers: Iterable[Danger], kept: Collection[str]) -> list[Finding]
     repeats = (
         replace(one, text=one.uncounted or one.text, is_feature=False)
         for one in dangers
-        if one.kind in (DangerKind.PEOPLE_REPEAT, DangerKind.COPIES)
+        if one.kind in (DangerKind.PEOPLE_REPEAT, DangerKind.HOUSEHOLDS, *gate.ABOUT_MADE_ROWS) and not one.without
     )
     return about(repeats, kept)
 
@@ -125,7 +125,7 @@ def kept_names(keep: Collection[str], names: Sequence[str]) -> frozenset[str]:
     """Returns what ``keep`` names of an array. Here a pattern can have no other purpose than to answer questions."""
     patterns = [entry.replace("[", "[[]").replace("?", "[?]") for entry in keep if entry not in names]
     matches = (name for name in names if name in keep or any(fnmatch.fnmatchcase(name, one) for one in patterns))
-    return frozenset([*matches, *({REPEATED_PEOPLE} & set(keep))])
+    return frozenset([*matches, *set(keep).intersection(ABOUT_PEOPLE)])
 
 
 def about_kept(table: UserTable) -> list[str]:

@@ -31,7 +31,7 @@ def about_groups(
         return []
     problem = f"the groups alone reveal {revealed}: groups are public, so these labels are not protected"
     text = f"{problem}; form the groups only from what may be public, or leave them out"
-    return [Finding(text=text, field=GROUPS, kind=DISCLOSURE, reads_labels=True, stops_release=True)]
+    return [Finding(text=text, logged=text, field=GROUPS, kind=DISCLOSURE, reads_labels=True, stops_release=True)]
 
 
 def _determines(column: npt.NDArray[Any], groups: npt.NDArray[np.int64]) -> bool:

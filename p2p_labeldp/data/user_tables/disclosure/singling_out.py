@@ -4,20 +4,24 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables.columns import identifier_columns
+from p2p_labeldp.data.user_tables.columns import identifier_columns, name_words
 from p2p_labeldp.data.user_tables.columns.column_readings import OTHER
 from p2p_labeldp.data.user_tables.columns.common_values import MAX_CATEGORIES
 from p2p_labeldp.data.user_tables.columns.identifier_columns import (
+    FEW,
     MANY_ROWS,
     SMALLEST_ID,
     is_identifier,
     may_be_identifier,
 )
+from p2p_labeldp.data.user_tables.columns.name_words import Meaning
 from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn
 
 PERSONAL = "may identify a person"
 _MOST_TEXTS = 1000  # of a column, whose form is examined
 _RELATED = 0.5  # a correlation of ranks
+_ROWS_ON_A_GRID = 100  # fewer rows can be the levels of an experiment
+_DENSE = 20  # steps of the grid for each row
 _WORDS_OF_A_NAME = 3
 _WORDS_OF_A_COMMENT = 7  # the longest steps of usual scales have fewer
 
@@ -26,7 +30,7 @@ def how(column: PublicColumn, among: Sequence[PublicColumn], *, has_label: bool)
     """Returns the end of a sentence about a column that singles people out, and an empty text for any other."""
     if _is_personal(column):
         return PERSONAL
-    if column.choices or not column.is_whole or not len(column.distinct):
+    if column.choices or not len(column.distinct):
         return ""
     rows = column.filled_rows
     if column.texts:
@@ -38,9 +42,22 @@ def how(column: PublicColumn, among: Sequence[PublicColumn], *, has_label: bool)
     # The few rows of a learner's table are often invented, and count upwards for that reason.
     if 2 * len(distinct) <= rows or not (has_label or rows >= MANY_ROWS or distinct[0] >= SMALLEST_ID):
         return ""
+    # The digits of whole numbers can show more than their grid does, such as the length of a telephone number.
     is_own = may_be_identifier(distinct, rows=rows, is_unrelated=lambda: _is_unrelated(column, among))
-    is_own = is_own or is_identifier(column.name, distinct, rows=rows)
-    return "has a whole number of its own in most rows, like an identifier" if is_own else ""
+    is_own = is_own or is_identifier(column.name, distinct, rows=rows) or _is_dealt_out(column)
+    return "has a number of its own in most rows, like an identifier" if is_own else ""
+
+
+def _is_dealt_out(column: PublicColumn) -> bool:
+    """Returns whether numbers in any unit count the rows, or were drawn evenly from a grid without a repeat."""
+    rows = column.filled_rows
+    if rows < _ROWS_ON_A_GRID or name_words.has(column.name, Meaning.TIME):  # the days of a series count its rows too
+        return False
+    is_even = rows >= MANY_ROWS and column.is_even
+    is_dense = np.ptp(column.distinct) < _DENSE * rows * np.diff(column.distinct).min()
+    if not (is_even or is_dense) or column.steps is None:
+        return False
+    return may_be_identifier(column.steps, rows=rows, is_unrelated=lambda: False)
 
 
 def would_be_personal(column: PublicColumn) -> bool:
@@ -56,8 +73,11 @@ def _is_unrelated(column: PublicColumn, among: Sequence[PublicColumn]) -> bool:
 
 def _is_personal(column: PublicColumn) -> bool:
     if not column.texts:
-        is_named = identifier_columns.is_named_as_personal(column.name)
-        return is_named and identifier_columns.are_personal_numbers(column.name, column.distinct)
+        if not identifier_columns.is_named_as_personal(column.name):
+            return False
+        are_codes = len(column.distinct) >= FEW and not column.has_amounts
+        has_many_steps = are_codes and column.steps is not None and column.steps[-1] >= SMALLEST_ID
+        return bool(has_many_steps) or identifier_columns.are_personal_numbers(column.name, column.distinct)
     texts = _some(column.texts)
     if identifier_columns.has_personal_texts(column.name, texts, rows=column.filled_rows):
         return True

@@ -17,7 +17,7 @@ from p2p_labeldp.data.user_tables.columns.column_readings import Floats
 from p2p_labeldp.data.user_tables.columns.identifier_columns import FEW
 from p2p_labeldp.data.user_tables.columns.name_words import Meaning
 from p2p_labeldp.data.user_tables.disclosure.public_column import Indices, PublicColumn
-from p2p_labeldp.data.user_tables.disclosure.revealing_values import Counts, class_counts
+from p2p_labeldp.data.user_tables.disclosure.revealing_values import Counts, Mask, aucs, class_counts
 
 _WELL = 0.9  # the AUC of the column, less two standard errors
 _FAIRLY_WELL = 0.72
@@ -26,6 +26,8 @@ _TWINS = 0.98  # a correlation of ranks
 _RANGES = 32
 _MOST_OTHERS = 40  # the strongest of the other columns
 _LEAST_ROWS = 20  # of a class
+_ROWS_A_COLUMN = 10
+_RIDGE = 1e-4  # just enough for columns that depend on each other
 _LEAST_SHARE = 0.1
 
 
@@ -46,14 +48,16 @@ class Predictors:
     def standing_out(self, among: Sequence[int]) -> list[int]:
         """Returns those of the columns with these indices that stand out from the others."""
         for label in self._classes if among else ():
-            aucs = self._aucs[:, label]
-            ranked = sorted(among, key=lambda index: -aucs[index])
-            if self._at_least(aucs[ranked[0]], label) < _WELL:
+            alone = self._aucs[:, label]
+            ranked = sorted(among, key=lambda index: -alone[index])
+            if self._at_least(alone[ranked[0]], label) < _WELL:
                 continue
             twins = len(list(takewhile(partial(self._are_twins, ranked[0]), ranked[1:])))
-            for count in {1 + twins, 2 if len(ranked) > 4 else 1}:  # two different ones stand out only from a majority
-                auc, weaker = aucs[ranked[count - 1]], ranked[count:][:_MOST_OTHERS]
-                is_strongest = self._at_least(auc, label) >= _WELL and auc - _CLEARLY >= aucs[weaker].max(initial=0.5)
+            # Two different ones stand out only from a majority, and only if the rows suffice for a model of the others.
+            can_be_two = len(ranked) > 4 and len(self._labels) >= _ROWS_A_COLUMN * min(len(ranked), _MOST_OTHERS)
+            for count in {1 + twins, 2 if can_be_two else 1}:
+                auc, weaker = alone[ranked[count - 1]], ranked[count:][:_MOST_OTHERS]
+                is_strongest = self._at_least(auc, label) >= _WELL and auc - _CLEARLY >= alone[weaker].max(initial=0.5)
                 if is_strongest and (not weaker or auc - _CLEARLY >= self._auc_together(weaker, label)):
                     return ranked[:count]
         return []
@@ -96,36 +100,31 @@ class Predictors:
     def _aucs_of(self, column: PublicColumn) -> Floats:
         _, counts = self._counts(column)
         classes = counts.shape[2]
-        by_risk = _auc(counts.reshape(-1, classes), self._risks(counts).reshape(-1, classes))
+        by_risk = aucs(counts.reshape(-1, classes), self._risks(counts).reshape(-1, classes))
         if column.texts:
             return by_risk
         whole = counts.sum(axis=1)
-        by_value = _auc(whole, np.indices(whole.shape)[0].astype(np.float64))
+        by_value = aucs(whole, np.indices(whole.shape)[0].astype(np.float64))
         return np.asarray(np.maximum(by_risk, 0.5 + np.abs(by_value - 0.5)))
 
     def _auc_together(self, indices: Sequence[int], label: int) -> float:
-        """Returns the AUC of a linear model of the columns' values and risks."""
-        parts = []
+        """Returns the AUC of a linear model of the columns' values and risks, or of their values, if that is better."""
+        values, risks = [], []
         for column in (self._columns[index] for index in indices):
             ranges, counts = self._counts(column)
-            parts.append(self._risks(counts)[ranges, self._half, label])
+            risks.append(self._risks(counts)[ranges, self._half, label])
             if not column.texts and len(column.distinct):
-                parts.append(np.nan_to_num(column.values, nan=float(np.median(column.distinct))))
-        design = np.column_stack(parts)
-        design = np.clip((design - design.mean(axis=0)) / (design.std(axis=0) + 1e-12), -4, 4)
-        is_own = self._labels == label
-        scores = np.empty(len(is_own))
-        for is_known in (self._half == 0, self._half == 1):
-            known = design[is_known]
-            gram = known.T @ known + np.eye(len(parts))
-            scores[~is_known] = design[~is_known] @ np.linalg.solve(gram, known.T @ (is_own[is_known] - is_own.mean()))
-        return float(_auc(np.column_stack([is_own, ~is_own]).astype(np.int64), np.column_stack([scores, -scores]))[0])
+                values.append(np.nan_to_num(column.values, nan=float(np.median(column.distinct))))
+        return max(_auc_of_a_fit(parts, self._labels == label) for parts in (values, values + risks) if parts)
 
 
-def _auc(counts: Counts, scores: Floats) -> Floats:
-    """Returns the AUC of each class against all others. Both arguments have the shape (ranges, classes)."""
-    order = np.argsort(scores, axis=0, kind="stable")
-    own = np.take_along_axis(counts, order, axis=0)
-    others = np.take_along_axis(counts.sum(axis=1, keepdims=True) - counts, order, axis=0)
-    wins = (own * (np.cumsum(others, axis=0) - others / 2)).sum(axis=0)
-    return np.asarray(wins / np.maximum(own.sum(axis=0) * others.sum(axis=0), 1))
+def _auc_of_a_fit(parts: Sequence[Floats], is_own: Mask) -> float:
+    """Returns the AUC of a ridge regression on these columns. Each row is scored by a fit to all other rows."""
+    design = np.column_stack(parts)
+    design = (design - design.min(axis=0)) / np.where(np.ptp(design, axis=0), np.ptp(design, axis=0), 1)
+    design = np.clip((design - design.mean(axis=0)) / (design.std(axis=0) + 1e-12), -4, 4)
+    target = is_own - is_own.mean()
+    solved = design @ np.linalg.inv(design.T @ design + _RIDGE * np.eye(len(parts)))
+    leverage = (solved * design).sum(axis=1)
+    scores = (solved @ (design.T @ target) - leverage * target) / (1 - leverage)
+    return float(aucs(np.column_stack([is_own, ~is_own]).astype(np.int64), np.column_stack([scores, -scores]))[0])

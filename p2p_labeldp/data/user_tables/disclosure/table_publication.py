@@ -36,6 +36,7 @@ def of(
         left_out=[column for name, column in others.items() if name not in index],
         offered=[column for name, column in others.items() if name in offered],
         index=_repeating_index(rows, index),
+        keeps_left_out=True,
     )
 
 

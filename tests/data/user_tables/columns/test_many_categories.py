@@ -126,16 +126,17 @@ def test_look_names_the_option_but_its_command_publishes_nothing_more(name, is_a
 
 
 @pytest.mark.parametrize(
-    ("keep", "is_warned"), [(("co*",), True), (("code", "several rows"), True), (("code",), False)]
+    ("keep", "is_warned"),
+    [(("co*",), True), (("code", "several rows"), True), (("code",), True), (("code", "different people"), False)],
 )
-def test_only_its_whole_name_says_that_a_kept_code_is_no_person(keep, is_warned):
+def test_keeping_a_code_does_not_say_that_it_is_no_person(keep, is_warned):
     random = Random(0)
     people = [(f"K{number}", random.randint(18, 90), random.randint(150, 200)) for number in range(200)] * 5
     columns = dict(zip(("code", "age", "height"), map(list, zip(*people, strict=True)), strict=True))
     columns |= {"pulse": [random.randint(50, 99) for _ in people], "ill": random.choices("ny", k=len(people))}
     table = user_tables.load(saved(Path("t.csv"), columns), label="ill", choices=Choices(keep=keep))
     [note] = (note for note in table.notes if note.startswith("'code' repeats"))
-    assert note.endswith("keep one row for each person" if is_warned else "its values are no people")
+    assert note.endswith("keep one row for each person" if is_warned else "these are different people")
 
 
 @pytest.mark.slow

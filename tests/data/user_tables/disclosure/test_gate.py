@@ -9,14 +9,14 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.data.user_tables.disclosure import release_questions
-from p2p_labeldp.data.user_tables.disclosure.gate import DangerKind
-from p2p_labeldp.errors import ConfigurationError, PrivacyError
+from p2p_labeldp.data.user_tables.disclosure.gate import ABOUT_LABELS, DangerKind
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.privacy_answer import several_rows
 
 pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::UserWarning")]
 
 ROWS = 400
-BY_VALUES = (DangerKind.REVEALS_LABELS, DangerKind.SINGLES_OUT, DangerKind.COPIES, DangerKind.FAR_CODE)
+BY_VALUES = (*ABOUT_LABELS, DangerKind.SINGLES_OUT, DangerKind.COPIES, DangerKind.FAR_CODE)
 
 
 def drawn(seed):
@@ -82,16 +82,6 @@ def test_a_file_and_its_frame_get_the_same_questions(tmp_path, seed):
 
 def is_rated_per_row(frame, keep):
     return several_rows(simulate(frame, label="ill", settings={"data.keep": keep}).result.notes) is not None
-
-
-def test_matched_sets_are_no_people_if_their_code_is_kept():
-    random = np.random.default_rng(0)
-    frame = pd.DataFrame({"case_id": np.arange(ROWS) // 5, "age": np.repeat(random.integers(25, 85, ROWS // 5), 5)})
-    frame = frame.assign(bmi=random.normal(30, 6, ROWS).round(2), ill=random.random(ROWS) < 0.4)
-    with pytest.raises(PrivacyError, match=r"'case_id' repeats.* no people and may be public"):
-        simulate(frame, label="ill")
-    for keep, is_per_row in ((["case_id"], False), (["several rows"], True)):
-        assert is_rated_per_row(frame, keep) == is_per_row
 
 
 def test_accepted_copies_are_rated_per_row():

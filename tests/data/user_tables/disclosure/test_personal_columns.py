@@ -35,12 +35,12 @@ def test_groups_and_measurements_may_repeat(name, values):
 
 @pytest.mark.parametrize("name", ["LocationLatitude", "lon", "home_lat", "Long", "GPS", "x_coord"])
 def test_coordinates_may_identify_a_person(name):
-    assert warned(**{name: lambda i: 48 + i / 97}) == [{name}]
+    assert warned(**{name: lambda i: 48 + (i / 97) ** 0.5}) == [{name}]
 
 
 @pytest.mark.parametrize("name", ["platelets", "long_covid", "longitudinal strain", "colon", "coordination"])
 def test_names_that_resemble_coordinates_get_no_warning(name):
-    assert warned(**{name: lambda i: 48 + i / 97}) == []
+    assert warned(**{name: lambda i: 48 + (i / 97) ** 0.5}) == []
 
 
 @pytest.mark.parametrize("name", ["drug_name", "tournament", "phone_type", "birth_control", "last_name", "zip"])
