@@ -125,8 +125,10 @@ def kind_of(question: Finding) -> str:
     if question.kind != "disclosure":
         return question.kind
     if about_several_rows([question.saved]):
-        return "copied rows" if question.reads_labels else "several rows"
-    if question.reads_labels:
+        return "copied rows" if "copies" in question.text else "several rows"
+    if "between two other rows" in question.text:
+        return "invented rows"
+    if "reveal" in question.text:
         return "column that stands out" if "far more" in question.text else "revealing column"
     return "personal column" if "may identify" in question.text else "identifier"
 

@@ -43,7 +43,8 @@ class Data(Section, frozen=True, kw_only=True):
     keep: Annotated[tuple[str, ...], Texts()] = ()
     """Columns to use as features although they would be left out automatically, because they look like identifiers,
     have many empty cells or more than 20 values, or are hidden in a workbook. A whole name also lets a column be
-    published that may reveal labels or people, and ``several rows`` accepts several rows of one person."""
+    published that may reveal labels or people, and ``several rows`` accepts several rows of one person, whereas
+    ``different people`` says that rows with one code are not one person."""
 
     separator: Annotated[str | None, OneOf((",", ";", "\t", "|"))] = None
     """Character between the fields of a text file. By default it is detected."""
