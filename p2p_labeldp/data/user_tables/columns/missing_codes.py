@@ -27,6 +27,7 @@ _MIN_VALUES = 5  # with fewer other values, a number that is often real is proba
 _VERY_FAR = 5.0001  # the same for any other number; whole numbers can give exactly 5
 _MANY_STEPS = 80.5  # that distance over the smallest one between the other values, as for 99 beside a scale of 0 to 10
 _WIDE_GAPS = 20.5  # the same over the largest one, because the doses 1, 10 and 100 are followed by 1,000
+_ROUNDING = 1e-13  # values that differ by less of that distance are one value, such as 0.3 and 0.1 + 0.2
 _SHARED = 3  # rows
 _MOST_CODES = 3  # such as 997, 998 and 999
 MOST_COLUMNS = 200
@@ -78,7 +79,7 @@ def far_codes(values: Floats, cells: Cells | None = None, explained: Collection[
         texts = [_short(code)] if cells is None else cells.rows(has_code).texts
         is_likely = (abs(code) > 90 or code == -9) and not has_round_number  # -1 and 88 are often real values
         is_likely = is_likely or (code in very_far and not (has_round_number and 99 in codes))
-        if (is_likely or len(others) >= _MIN_VALUES) and not any(text in explained for text in texts):
+        if len(others) >= (2 if is_likely else _MIN_VALUES) and not any(text in explained for text in texts):
             yield FarCode(
                 text=min(texts),
                 rows=int(has_code.sum()),
@@ -95,10 +96,10 @@ def _short(number: float) -> str:
 
 def _very_far(values: Floats, sizes: npt.NDArray[np.intp]) -> list[float]:
     """Returns the largest of the sorted and distinct ``values`` if they lie very far above the others."""
-    for count in range(1, min(_MOST_CODES, len(values) - 2) + 1):
+    for count in range(1, min(_MOST_CODES, (len(values) - 1) // 2) + 1):
         others, codes = values[:-count], values[-count:]
         distance = codes[0] - others[-1]
-        is_far = distance > _VERY_FAR * max(np.ptp(others), np.ptp(codes))
+        is_far = _VERY_FAR * max(np.ptp(others), np.ptp(codes)) < distance < np.ptp(others) / _ROUNDING
         if is_far and sizes[-count:].max() >= _SHARED:
             gaps = np.diff(others)
             return list(codes.tolist()) if distance > max(_MANY_STEPS * gaps.min(), _WIDE_GAPS * gaps.max()) else []

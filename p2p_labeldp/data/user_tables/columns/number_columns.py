@@ -148,7 +148,7 @@ def _unusual(column: Column, reading: NumberColumn, values: Floats) -> _Forms:
         text = column.cells.texts[code]
         if values[code] == UNKNOWN:
             forms[code] = None
-        elif not text.replace(".", "", 1).isdecimal() and text not in reading.texts:
+        elif not text.removeprefix("-").replace(".", "", 1).isdecimal() and text not in reading.texts:
             form = number(text, "")
             if form is not None and (form.limit or form.unit):
                 forms[code] = form

@@ -105,7 +105,9 @@ def find(public: Sequence[PublicColumn], left_out: Sequence[PublicColumn], equal
         if (traits := comparison.traits(column, groups, is_code=is_code)) is None:
             continue
         # People who live in one place share its facts too, and so do the rows with one amount, such as a local tax.
-        is_amount = not (is_code or column in left_out) and column.has_amounts
+        measured = (one for one in others if one.name in traits.clearest and not one.texts and len(one.distinct) > FEW)
+        can_be_amount = not (is_code or column.texts or column in left_out)
+        is_amount = can_be_amount and (column.has_amounts or any(map(column.rises_or_falls_with, measured)))
         compared = len(others) - (column in others)
         is_alike = traits.have_counter or 2 * len(traits.all) >= compared
         is_clear = groups.are_small and not is_amount and (is_alike or groups.sizes.mean() <= _ROWS_OF_A_PERSON)

@@ -21,6 +21,7 @@ from p2p_labeldp.data.user_tables.rows import Rows
 
 type Indices = npt.NDArray[np.integer]
 _TRIED_ROWS = 256  # texts that decide whether a column has numbers
+_RELATED = 0.5  # a correlation of ranks
 _UNEVEN = 1.63  # Kolmogorov's distance times the root of the values, which random codes exceed once in 100 times
 
 
@@ -104,6 +105,10 @@ class PublicColumn:
     def filled_rows(self) -> int:
         """The number of rows that have a value."""
         return len(self.values) - int(np.count_nonzero(np.isnan(self.values)))
+
+    def rises_or_falls_with(self, other: PublicColumn) -> bool:
+        """Returns whether the ranks of two columns are related, as those of amounts are, and not those of codes."""
+        return len(other.distinct) > 1 and bool(abs(np.corrcoef(self.places, other.places)[0, 1]) >= _RELATED)
 
     def rows(self, chosen: Indices) -> PublicColumn:
         """Returns the column with only these rows."""

@@ -19,7 +19,6 @@ from p2p_labeldp.data.user_tables.disclosure.public_column import PublicColumn
 
 PERSONAL = "may identify a person"
 _MOST_TEXTS = 1000  # of a column, whose form is examined
-_RELATED = 0.5  # a correlation of ranks
 _ROWS_ON_A_GRID = 100  # fewer rows can be the levels of an experiment
 _DENSE = 20  # steps of the grid for each row
 _WORDS_OF_A_NAME = 3
@@ -43,7 +42,10 @@ def how(column: PublicColumn, among: Sequence[PublicColumn], *, has_label: bool)
     if 2 * len(distinct) <= rows or not (has_label or rows >= MANY_ROWS or distinct[0] >= SMALLEST_ID):
         return ""
     # The digits of whole numbers can show more than their grid does, such as the length of a telephone number.
-    is_own = may_be_identifier(distinct, rows=rows, is_unrelated=lambda: _is_unrelated(column, among))
+    others = (other for other in among if other is not column)
+    is_own = may_be_identifier(
+        distinct, rows=rows, is_unrelated=lambda: not any(map(column.rises_or_falls_with, others))
+    )
     is_own = is_own or is_identifier(column.name, distinct, rows=rows) or _is_dealt_out(column)
     return "has a number of its own in most rows, like an identifier" if is_own else ""
 
@@ -63,12 +65,6 @@ def _is_dealt_out(column: PublicColumn) -> bool:
 def would_be_personal(column: PublicColumn) -> bool:
     """Returns whether a column that is left out would publish names or contacts if it were kept."""
     return _is_personal(column) or _are_full_names(_some(column.texts))
-
-
-def _is_unrelated(column: PublicColumn, among: Sequence[PublicColumn]) -> bool:
-    """Returns whether no other column rises or falls with this one, as one usually does with an amount."""
-    others = (other.places for other in among if other is not column and len(other.distinct) > 1)
-    return all(abs(np.corrcoef(column.places, places)[0, 1]) < _RELATED for places in others)
 
 
 def _is_personal(column: PublicColumn) -> bool:

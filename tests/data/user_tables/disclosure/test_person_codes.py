@@ -98,6 +98,12 @@ def measurements(random):
     return {"grams": weight, "pounds": (weight * 2.2).round(1), "bin": texts(weight // 100), "bmi": bmi}
 
 
+def readings(random):
+    step = random.integers(0, 120, 400)
+    rate = (np.arange(120) + random.normal(0, 25, 120)).round()
+    return {"reading": (15 + step / 10).round(1), "rate": rate[step], "site": texts(random.integers(0, 6, 120)[step])}
+
+
 def nested(random):
     city = random.integers(0, 18, 200)
     return codes_with(random, larger=texts(city), largest=texts(city // 4))
@@ -125,6 +131,7 @@ OTHERS = {
     "a few large sites": lambda r: codes_with(r, values=25, beds=r.integers(50, 70, 25), km=r.integers(0, 40, 25)),
     "days with weather": weather,
     "functions of a measurement": measurements,
+    "a reading that rises with another": readings,
     "noise": lambda r: noise(r, 60, 64),
 }
 

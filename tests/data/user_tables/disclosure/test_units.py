@@ -54,8 +54,10 @@ def test_a_scaler_before_the_classifier_hides_nothing(values, reason, kind, scal
         RANDOM.lognormal(9, 1, ROWS).round(2),
         RANDOM.random(ROWS),
         RANDOM.choice([0, 1, 10, 100, 1000], ROWS),
+        RANDOM.choice([0.3, 0.1 + 0.2, 0.7, 0.1 * 7], ROWS),
+        RANDOM.choice([0.3, 0.1 + 0.2, 0.7], ROWS),
     ],
-    ids=["one mean for all", "a rounded test", "an income", "uniform", "doses"],
+    ids=["one mean for all", "a rounded test", "an income", "uniform", "doses", "rounding errors", "one of them"],
 )
 def test_ordinary_columns_get_no_question_in_any_unit(values):
     frame = PLAIN.assign(x=values)
