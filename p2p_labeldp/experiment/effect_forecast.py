@@ -97,7 +97,7 @@ class RoundDesign:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Forecast:
+class EffectForecast:
     """A round before its labels.
 
     Args:
@@ -155,7 +155,7 @@ class Forecast:
                 return width
         return None
 
-    def _sample(self) -> Forecast:
+    def _sample(self) -> EffectForecast:
         order = np.argsort(copies.keys_of(self.rows), kind="stable")  # the table's own order could depend on labels
         chosen = np.random.default_rng(PUBLIC_SEED).permutation(order)[:_TRIED_ROWS]
         return replace(self, rows=self.rows[chosen], clusters=self.clusters[chosen])

@@ -12,7 +12,7 @@ from p2p_labeldp.data import copies, user_tables
 from p2p_labeldp.data.clustering import Clustering, Floats, Ids
 from p2p_labeldp.data.user_tables.columns.column_readings import ColumnReading, NumberColumn
 from p2p_labeldp.experiment.configured_data import PUBLIC_SEED
-from p2p_labeldp.experiment.effect_forecast import KINDS, Forecast, RoundDesign
+from p2p_labeldp.experiment.effect_forecast import KINDS, EffectForecast, RoundDesign
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms import uniform_rr
 from p2p_labeldp.results import feature_odds, separation
@@ -42,7 +42,7 @@ def of_rows(
     """Returns the note for the peers' own rows, or for a sample of so many ``people``. There must be two classes."""
     if not rows.size or not _is_due(design, clusters):
         return ""
-    forecast = Forecast(design=design, columns=columns, rows=rows, clusters=clusters, people=people or len(rows))
+    forecast = EffectForecast(design=design, columns=columns, rows=rows, clusters=clusters, people=people or len(rows))
     estimable = forecast.estimable()
     return _problem(estimable, columns) + _remedy(forecast) if forecast.are_few(estimable) else ""
 
@@ -62,7 +62,7 @@ def of_public_table(
     if not _is_due(design, clusters):
         return ""
     people = people or len(invented)
-    forecast = Forecast(design=design, columns=columns, rows=invented, clusters=clusters, people=people)
+    forecast = EffectForecast(design=design, columns=columns, rows=invented, clusters=clusters, people=people)
     estimable = forecast.estimable()
     return _problem(estimable, columns) + _MORE_ROWS if forecast.are_few(estimable) else ""
 
@@ -95,7 +95,7 @@ def _problem(estimable: Sequence[str], columns: Sequence[ColumnReading]) -> str:
     return f"of {len(columns):,} columns, expect effects only for {names}; "
 
 
-def _remedy(forecast: Forecast) -> str:
+def _remedy(forecast: EffectForecast) -> str:
     if size := forecast.better_size():
         option = Wording(f"--cluster-size {size}", python=f"cluster_size={size}", plain=f"clusters of {size}")
         return "to get most of them, use " + option

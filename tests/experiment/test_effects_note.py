@@ -13,7 +13,7 @@ from p2p_labeldp import open_round, release_labels, simulate
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines import population
 from p2p_labeldp.experiment import effects_note, logged_notes, run_round
-from p2p_labeldp.experiment.effect_forecast import Forecast, RoundDesign
+from p2p_labeldp.experiment.effect_forecast import EffectForecast, RoundDesign
 from p2p_labeldp.experiment.real_round import deployed_learner
 from p2p_labeldp.results.feature_odds import plain_columns
 
@@ -181,8 +181,8 @@ def test_a_few_invented_rows_are_judged_by_the_people_who_could_come(capsys, row
 @pytest.mark.parametrize("name", ["q", "How often\x1b[2J do you\nmeet friends? " * 9])
 def test_the_note_of_a_wide_table_has_two_printable_rows(monkeypatch, name):
     columns = plain_columns([f"{place} {name}" for place in range(2000)], 2000)
-    monkeypatch.setattr(Forecast, "estimable", lambda _: [column.name for column in columns[:50]])
-    monkeypatch.setattr(Forecast, "columns_that_can_stay", lambda _: 20)
+    monkeypatch.setattr(EffectForecast, "estimable", lambda _: [column.name for column in columns[:50]])
+    monkeypatch.setattr(EffectForecast, "columns_that_can_stay", lambda _: 20)
     note = effects_note.of_rows(np.zeros((4, 2000)), np.array([0, 0, 1, 1]), columns, DESIGN)
     assert note.isprintable()
     assert len(textwrap.wrap(f"note: {note}", 80, subsequent_indent="  ")) == 2

@@ -201,7 +201,8 @@ def test_invite_warns_of_a_large_delta_and_of_one_cluster(capsys):
     assert "clusters.minimum_size = 20" in delta
     assert "one cluster" in cluster
     Path("public.csv").write_text("age,ward\n20,A\n21,A\n80,B\n81,B\n")
-    assert not warnings("good.invite", clusters='{ count = 2, table = "public.csv", minimum_size = 20 }')
+    [about_effects] = warnings("good.invite", clusters='{ count = 2, table = "public.csv", minimum_size = 20 }')
+    assert about_effects.startswith("note: this round is unlikely to estimate any effect")  # a site has only four rows
 
 
 def test_each_role_needs_its_own_key(code, refusal):
