@@ -1,6 +1,6 @@
 """Decides whether a public column singles people out. It shares ``identifier_columns`` with the reader."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import numpy as np
 
@@ -41,25 +41,27 @@ def how(column: PublicColumn, among: Sequence[PublicColumn], *, has_label: bool)
     # The few rows of a learner's table are often invented, and count upwards for that reason.
     if 2 * len(distinct) <= rows or not (has_label or rows >= MANY_ROWS or distinct[0] >= SMALLEST_ID):
         return ""
+
+    def is_unrelated() -> bool:
+        return not any(column.rises_or_falls_with(other) for other in among if other is not column)
+
     # The digits of whole numbers can show more than their grid does, such as the length of a telephone number.
-    others = (other for other in among if other is not column)
-    is_own = may_be_identifier(
-        distinct, rows=rows, is_unrelated=lambda: not any(map(column.rises_or_falls_with, others))
-    )
-    is_own = is_own or is_identifier(column.name, distinct, rows=rows) or _is_dealt_out(column)
+    by_digits = may_be_identifier(distinct, rows=rows, is_unrelated=is_unrelated)
+    is_own = by_digits or is_identifier(column.name, distinct, rows=rows) or _is_dealt_out(column, is_unrelated)
     return "has a number of its own in most rows, like an identifier" if is_own else ""
 
 
-def _is_dealt_out(column: PublicColumn) -> bool:
+def _is_dealt_out(column: PublicColumn, is_unrelated: Callable[[], bool]) -> bool:
     """Returns whether numbers in any unit count the rows, or were drawn evenly from a grid without a repeat."""
     rows = column.filled_rows
     if rows < _ROWS_ON_A_GRID or name_words.has(column.name, Meaning.TIME):  # the days of a series count its rows too
         return False
     is_even = rows >= MANY_ROWS and column.is_even
-    is_dense = np.ptp(column.distinct) < _DENSE * rows * np.diff(column.distinct).min()
-    if not (is_even or is_dense) or column.steps is None:
+    can_be_dense = np.ptp(column.distinct) < _DENSE * rows * np.diff(column.distinct).min()  # this spares most the grid
+    if not (is_even or can_be_dense) or (steps := column.steps) is None:
         return False
-    return may_be_identifier(column.steps, rows=rows, is_unrelated=lambda: False)
+    is_own = may_be_identifier(steps, rows=rows, is_unrelated=lambda: False)
+    return is_own and (steps[-1] < _DENSE * rows or (is_even and is_unrelated()))
 
 
 def would_be_personal(column: PublicColumn) -> bool:
