@@ -92,6 +92,7 @@ def test_the_line_of_flipping_alone_is_the_fit_of_the_verdict(curves):
     assert len(lines) == 6
 
 
+@pytest.mark.filterwarnings("ignore:'x0' alone reveals")  # the rare class lies four deviations away
 def test_a_rare_class_gets_only_the_auc_and_its_mean_says_how_many_trials_it_has():
     labels = np.arange(200) % 25 == 0
     features = np.random.default_rng(0).normal(size=(200, 2)) + np.outer(labels, [4, 0])
