@@ -75,9 +75,9 @@ def test_no_effect_is_stated_beside_a_related_column_that_cannot_be_bounded(monk
     ids=str,
 )
 def test_the_model_learns_the_column_and_bounds_new_rows_also_when_saved(tmp_path, settings):
-    done = simulate(with_ages([19750312] * 10), Y, test_size=0, seed=0, settings=settings)
+    done = simulate(with_ages(19750312 + 10_000 * np.arange(10)), Y, test_size=0, seed=0, settings=settings)
     table = tmp_path / "table.csv"
-    with_ages([19750312] * 10).assign(ill=Y).to_csv(table, index=False)
+    with_ages(19750312 + 10_000 * np.arange(10)).assign(ill=Y).to_csv(table, index=False)
     options = ["--label", "ill", "--engine", "population", "--seed", "0", "--out", str(tmp_path / "run")]
     assert main(["run", str(table), *options, *(f"--set={key}={value}" for key, value in settings.items())]) == 0
     new = pd.DataFrame({"age": [35, 65, 100, 19750312], "pressure": 120, "smoker": 0})

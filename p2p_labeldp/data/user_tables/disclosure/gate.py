@@ -126,6 +126,7 @@ class Publication:
         return replace(self, columns=remaining, left_out=[*self.left_out, *removed])
 
 
+@np.errstate(all="ignore")  # huge numbers overflow, and in private updates a warning would show that of one cell
 def examine(publication: Publication) -> tuple[Danger, ...]:
     """Returns all dangers of a publication, those of what would remain, and those that an offered column would add."""
     latest = _of_all_columns(publication)

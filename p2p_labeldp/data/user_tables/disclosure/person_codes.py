@@ -73,7 +73,6 @@ class PersonCodes(NamedTuple):
         return name_words.names_codes(self.column.name) or not self.column.has_amounts
 
 
-@np.errstate(invalid="ignore", over="ignore")  # the differences of huge numbers can overflow
 def find(public: Sequence[PublicColumn], left_out: Sequence[PublicColumn], equal_rows: int) -> list[PersonCodes]:
     """Returns the columns whose values seem to be people with several rows, or households, the likeliest first.
 

@@ -80,3 +80,14 @@ def test_random_numbers_have_no_grid():
     """With other seeds, this fails less than once in 1,000 times."""
     random = np.random.default_rng(0)
     assert all(grid.steps(np.sort(random.random(count))) is None for count in [10, 30, 1000] * 100)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_extreme_numbers_cause_no_error_or_warning(seed):
+    frame, labels = drawn(seed)
+    random = np.random.default_rng(seed)
+    cells = frame.to_numpy(float, copy=True)
+    for column in cells.T:
+        rows = random.choice(ROWS, random.choice([0, 1, 3, ROWS // 2, ROWS - 1, ROWS]), replace=False)
+        column[rows] = random.choice(random.choice([1e308, -1e308, 1e-320, 0, np.nan, 1e149], 2), len(rows))
+    assert all(danger.text for danger in dangers_of(cells, labels))
