@@ -106,15 +106,10 @@ def test_each_changed_field_fails_even_if_the_learner_signs_it(saved, read_once)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("name", "fields_without_effect"),
-    [("virtual", []), ("population", []), ("cluster_rr", [("statement", "num_classes")]), ("without a seed", [])],
-)
-def test_each_changed_field_of_an_unsigned_statement_fails(
-    unsigned_run, tmp_path, name, fields_without_effect, read_once
-):
+@pytest.mark.parametrize("name", ["virtual", "population", "cluster_rr", "without a seed"])
+def test_each_changed_field_of_an_unsigned_statement_fails(unsigned_run, tmp_path, name, read_once):
     directory = shutil.copytree(unsigned_run(name), tmp_path / "run")
-    assert unnoticed_changes(directory) == fields_without_effect
+    assert unnoticed_changes(directory) == []
     assert not is_refused(directory)
 
 
