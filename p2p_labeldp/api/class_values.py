@@ -12,7 +12,8 @@ import numpy.typing as npt
 from p2p_labeldp.data.class_types import INTEGER, as_pandas_reads
 from p2p_labeldp.data.user_tables.cells import Cells, cell_text
 from p2p_labeldp.data.user_tables.columns.column_readings import MISSING_FOR_PANDAS
-from p2p_labeldp.data.user_tables.columns.label_column import CLASS_NAMES, UNLABELLED
+from p2p_labeldp.data.user_tables.columns.label_column import UNLABELLED
+from p2p_labeldp.data.user_tables.columns.label_questions import CLASS_NAMES
 from p2p_labeldp.data.user_tables.columns.spellings import close_rivals, folded, plain_number
 from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.errors import ConfigurationError

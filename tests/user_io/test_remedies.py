@@ -122,7 +122,7 @@ def untidy_table(rows=400):
 def test_notes_in_python_name_no_option_and_keep_the_names_of_columns():
     table = untidy_table()
     notes = "\n".join(simulate(X=table.drop(columns="ill"), y=table["ill"], seed=0).result.notes)
-    assert re.findall(r"\S*--\S*", notes) == ["'a--b':"]
+    assert re.findall(r"\S*--\S*", notes) == ["'a--b':", "'a--b'"]  # its code 999, which is also a far value
     assert "name them with classes=" in notes
 
 

@@ -34,12 +34,12 @@ from p2p_labeldp.data.user_tables.columns.column_readings import (
 )
 from p2p_labeldp.data.user_tables.columns.dates import same_dates
 from p2p_labeldp.data.user_tables.columns.label_column import (
-    FIELD,
     MAX_MISSING,
     checked_name,
     labelled_rows,
     places_among,
 )
+from p2p_labeldp.data.user_tables.columns.label_questions import FIELD
 from p2p_labeldp.data.user_tables.columns.replacements import with_replacements
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.data.user_tables.disclosure import release_questions

@@ -20,7 +20,7 @@ from p2p_labeldp.data.user_tables.choices import (
     column_choices,
     kept_by_name,
 )
-from p2p_labeldp.data.user_tables.columns import feature_columns, group_column, label_column
+from p2p_labeldp.data.user_tables.columns import feature_columns, group_column, label_column, label_questions
 from p2p_labeldp.data.user_tables.columns.category_columns import FREE_TEXT
 from p2p_labeldp.data.user_tables.columns.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.disclosure import (
@@ -273,7 +273,7 @@ def from_arrays(
     if len(shape) != 2 or 0 in shape or shape[0] != len(cells):
         raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")
     lost = [] if leave_out_unlabelled else label_column.about_lost_class(cells, name=label, classes=classes)
-    with renaming_field({FIELD: "X", READ: "X", label_column.FIELD: "y", label_column.CLASSES: "y"}):
+    with renaming_field({FIELD: "X", READ: "X", label_questions.FIELD: "y", label_questions.CLASSES: "y"}):
         if rows is not None:
             label = unique([*rows.names, label])[0][-1]  # a feature can be called y
             labelled_table = replace(rows, names=[*rows.names, label], columns=[*rows.columns, Cells.of(cells)])

@@ -24,8 +24,8 @@ from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_co
 from p2p_labeldp.data.user_tables.columns.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.columns.decimal_signs import evident_signs
 from p2p_labeldp.data.user_tables.columns.digit_lists import list_columns
-from p2p_labeldp.data.user_tables.columns.label_column import FIELD as LABEL
 from p2p_labeldp.data.user_tables.columns.label_column import checked_name
+from p2p_labeldp.data.user_tables.columns.label_questions import FIELD as LABEL
 from p2p_labeldp.data.user_tables.columns.spellings import normalised
 from p2p_labeldp.data.user_tables.files import encodings, table_files
 from p2p_labeldp.data.user_tables.files.file_kinds import SHEET, content

@@ -28,7 +28,7 @@ from p2p_labeldp.data.user_tables import (
 )
 from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS, UNLABELLED_ROWS, about_unseen_cells
 from p2p_labeldp.data.user_tables.columns.column_readings import Floats
-from p2p_labeldp.data.user_tables.columns.label_column import CLASSES_OPTION
+from p2p_labeldp.data.user_tables.columns.label_questions import CLASSES_OPTION
 from p2p_labeldp.data.user_tables.disclosure import release_questions
 from p2p_labeldp.data.user_tables.divided_rows import Words
 from p2p_labeldp.data.user_tables.findings import LOST_BY_PANDAS, Finding, left_out_warnings, merged, shown

@@ -1,6 +1,7 @@
 """Decides how each column of texts is converted to numbers, or asks the user.
 
 - ``feature_columns`` and ``label_column``: make these decisions; ``decisions``: their input and result
+- ``label_questions``: words what ``label_column`` asks
 - ``group_column``: reads the column whose values are the clusters
 - ``identifier_columns``: finds the columns that single people out; ``name_words``: what the name of a column adds
 - ``number_columns`` reads numbers, and ``missing_codes`` finds those that mean "missing", such as 999;
