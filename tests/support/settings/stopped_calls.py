@@ -100,6 +100,8 @@ def outcome_of(call):
     for line in lines:
         if line.startswith(_ERROR):
             outcome.error = line.removeprefix(_ERROR)
+        elif "unlikely to estimate any effect" in line:
+            continue  # it is about the small table, and a Python caller gets it only once, whichever case comes first
         elif line.partition(":")[0].endswith(("note", "warning", "Warning")):
             outcome.messages.append(line.replace(pipe, PIPE))
     outcome.error = outcome.error and outcome.error.replace(pipe, PIPE)
